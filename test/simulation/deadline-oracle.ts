@@ -33,6 +33,8 @@ export interface DeadlineLease {
   readonly ttlMs: number;
   /** One of `LeaseRule`. */
   readonly rule: number;
+  /** Revision in which its last key was overwritten, or 0. */
+  readonly detachedAt: number;
   readonly keys: readonly string[];
 }
 
@@ -108,8 +110,8 @@ export class DeadlineOracle {
   #compare(name: string, { stateMachine, store }: ReplicatedState, leases: DeadlineLeases): void {
     const { start, index, hash } = stateMachine.chain.position();
     let text = "";
-    for (const [id, { deadlineMs, ttlMs, rule, keys }] of leases) {
-      text += `[${id} until ${deadlineMs} for ${ttlMs}, rule ${rule}: ${keys}]`;
+    for (const [id, { deadlineMs, ttlMs, rule, detachedAt, keys }] of leases) {
+      text += `[${id} until ${deadlineMs} for ${ttlMs}, rule ${rule}/${detachedAt}: ${keys}]`;
     }
     const at = `${index} (chain ${start}/${hash}, revision ${store.revision()})`;
     this.#report(this.#states.observe(at, name, text));
@@ -119,10 +121,10 @@ export class DeadlineOracle {
 function deadlineLeasesOf({ lessor }: ReplicatedState): DeadlineLeases {
   if (lessor.deadlineCount() === 0) return NONE;
   const leases = new Map<bigint, DeadlineLease>();
-  for (const { id, deadlineMs, ttlMs, ttlSeconds, rule } of lessor.leases()) {
+  for (const { id, deadlineMs, ttlMs, ttlSeconds, rule, detachedAt } of lessor.leases()) {
     if (deadlineMs === 0) continue;
     const keys = Array.from(lessor.keysOf(id), (key) => latin1Text(key));
-    leases.set(id, { deadlineMs, ttlMs: ttlMs || ttlSeconds * 1000, rule, keys });
+    leases.set(id, { deadlineMs, ttlMs: ttlMs || ttlSeconds * 1000, rule, detachedAt, keys });
   }
   return leases;
 }
@@ -146,6 +148,7 @@ export function leaseOfKey(leases: DeadlineLeases, key: string): bigint {
 function checkTransition(transition: Transition, state: ReplicatedState): string | null {
   const { command, puts, before, after, isRepeat, revisionBefore, revision } = transition;
   if (isRepeat && revision !== revisionBefore) return "a repeated write has created a revision";
+  const isDeleted = (key: string): boolean => storedLease(state, key) === null;
   const written = new Set<bigint>();
   for (const put of puts) {
     const id = leaseOfKey(after, latin1Text(put.key));
@@ -164,8 +167,9 @@ function checkTransition(transition: Transition, state: ReplicatedState): string
       continue;
     }
     if (lease.deadlineMs <= nowMs) return `lease ${id} outlives its deadline`;
-    if (lease.rule === LeaseRule.endsWithKeys && lease.keys.length > 0 && kept.keys.length === 0) {
-      return `lease ${id} outlives its last key`;
+    if (lease.rule >= LeaseRule.ofPut && lease.keys.length > 0 && kept.keys.length === 0) {
+      const mayRemain = lease.rule === LeaseRule.ofPut && !lease.keys.every(isDeleted);
+      if (!mayRemain || kept.detachedAt !== revision) return `lease ${id} outlives its last key`;
     }
     const renewals = (expiry?.checkpoints ?? []).filter(({ ID }) => ID === id);
     const deadlineMs = Math.max(lease.deadlineMs, ...renewals.map((r) => r.start_ms + lease.ttlMs));
@@ -176,7 +180,8 @@ function checkTransition(transition: Transition, state: ReplicatedState): string
   for (const [id, { rule }] of after) {
     if (before.has(id)) continue;
     if (isKvWrite(command.kind) && !written.has(id)) return `nobody has granted lease ${id}`;
-    if (command.recordsDeadlines !== (rule === LeaseRule.endsWithKeys)) {
+    const recordedRule = written.has(id) ? LeaseRule.ofPut : LeaseRule.ofGrant;
+    if (rule !== (command.recordsDeadlines ? recordedRule : LeaseRule.plain)) {
       return `the new lease ${id} has rule ${rule}`;
     }
   }
@@ -211,7 +216,7 @@ function checkPut(
 function checkEnd(
   command: Command,
   id: bigint,
-  { deadlineMs, ttlMs, keys }: DeadlineLease,
+  { deadlineMs, ttlMs, rule, detachedAt, keys }: DeadlineLease,
   nowMs: number,
   state: ReplicatedState,
 ): string | null {
@@ -221,10 +226,15 @@ function checkEnd(
     const left = keys.find((key) => storedLease(state, key) !== null);
     return left === undefined ? null : `has ended without deleting ${left}`;
   }
-  const isUnused = keys.length === 0 && command.startMs - (deadlineMs - ttlMs) >= UNUSED_MS_MIN;
+  const isCompacted = detachedAt > 0 && detachedAt <= state.store.compactRevision();
+  const isOld = command.startMs - (deadlineMs - ttlMs) >= UNUSED_MS_MIN;
+  const isUnused = keys.length === 0 && (isCompacted || isOld);
   if (isUnused && command.kind === CommandKind.deadlineWrite) return null;
   if (keys.length === 0 || !isKvWrite(command.kind))
     return `has ended before its deadline ${deadlineMs}`;
+  if (rule === LeaseRule.ofPut && keys.every((key) => storedLease(state, key) !== null)) {
+    return "has ended although the overwrite of its key can be undone";
+  }
   const left = keys.find((key) => storedLease(state, key) === id);
   return left === undefined ? null : `has ended although ${left} needs it`;
 }

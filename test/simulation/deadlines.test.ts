@@ -180,6 +180,16 @@ test("a lease with a deadline ends with its last key, and an ordinary lease does
   expect([has(member, "a"), has(member, "b")]).toEqual([true, true]);
 });
 
+test("a restarted member renews a key by its exact TTL", () => {
+  const { members, putWithTtl, renew, restart } = started(1);
+  const [member] = members;
+  const lease = putWithTtl(member, "k", 60_001);
+  restart(members, 0);
+  renew(member, lease);
+  const { deadlineMs } = member.member.state.lessor.get(lease);
+  expect(deadlineMs - member.process.wallMs()).toBeWithin(59_900, 60_003);
+});
+
 test("a grant waits for the clock of another member", () => {
   const { quiet, members, grant, secondsLeft } = started(3);
   const leader = quiet.cluster.leader();

@@ -1,4 +1,4 @@
-/** Faults in deadlines, idempotency keys and --compact-when-full. Random runs must find all but the last. */
+/** Faults in deadlines, unequal settings and --compact-when-full. Random runs must find those that name no test. */
 import type { Incident } from "./incidents.ts";
 
 type Row = [name: string, focus: string, rule: string, file: string, from: string, to: string];
@@ -20,16 +20,24 @@ const ROWS: readonly Row[] = [
     "deadlines",
     "same-state",
     "state/lease/lease-loader.ts",
-    "DeadlineMs, TtlMs, Rule));",
-    "DeadlineMs, 0, Rule));",
+    "DeadlineMs, TtlMs, Rule, DetachedAt));",
+    "DeadlineMs, 0, Rule, DetachedAt));",
   ],
   [
     "a lease outlives its deleted key",
     "deadlines",
     "deadline",
     LESSOR,
-    "this.#endIfUnused(this.#keys.attach(key, 0n), false);",
-    "this.#keys.attach(key, 0n);",
+    "lease.rule >= LeaseRule.ofPut) this.#end(lease);",
+    "false) this.#end(lease);",
+  ],
+  [
+    "a lease outlives its compacted version",
+    "calm",
+    "no-service",
+    "server/lease/deadlines.ts",
+    "this.removeUnused([], { succeed: finish, fail: finish });",
+    "",
   ],
   [
     "a deadline counts from a second before the write",
@@ -94,5 +102,17 @@ export const featureMutants: readonly Incident[] = [
     name: "a slow watcher delays the compaction of a full store",
     test: { file: "test/simulation/full-store.test.ts", name: "a watcher that does not read" },
     edits: [{ file: RECLAIMER, from: "if (store.isCompactionPinned()) hub.expirePins();", to: "" }],
+  },
+  {
+    number: 402 + ROWS.length,
+    name: "a leader renews leases by its own election timeout alone",
+    test: { file: "test/simulation/stories.test.ts", name: "a leader with a longer election" },
+    edits: [
+      {
+        file: "server/lease/leadership-check.ts",
+        from: "Math.min(electionTimeoutMs, othersMs)",
+        to: "electionTimeoutMs",
+      },
+    ],
   },
 ];

@@ -10,6 +10,8 @@ export const TTL_MS_MAX = 8000;
 const FIRST_SUGGESTED_LEASE = 1n << 40n;
 /** TTL of the keys that a simulation expects to stay. */
 const LASTING_TTL_MS = 100 * 365 * 86_400_000;
+/** The oracle reads all leases after every entry, so a flood of writes must not create many. */
+const LEASES_MAX = 60;
 const SCRATCH_KEYS = 4;
 
 type Report = (rule: string, message: string) => void;
@@ -22,6 +24,7 @@ export class RandomRequests {
   readonly #hasTtls: boolean;
   readonly #largeShare: number;
   #count = 0;
+  #leaseCount = 0;
 
   /** With `isPlain`, it only passes puts on, as a scripted scenario expects. */
   constructor(random: SeededRandom, report: Report, isPlain = false) {
@@ -52,11 +55,11 @@ export class RandomRequests {
    */
   put(services: Services, fields: PutRequestInit, call: ClientCall): void {
     const random = this.#random;
-    if (this.#hasTtls && random.chance(0.15)) {
+    if (this.#addsLease()) {
       const grant = { ID: this.#suggestLease(), TTL: 1 + random.below(5), has_deadline: true };
       sendRequest(services, "LeaseGrant", grant, new ClientCall(() => {}));
     }
-    const hasTtl = this.#hasTtls && random.chance(0.15);
+    const hasTtl = this.#addsLease();
     const request = hasTtl ? { ...fields, ...this.#lastingExpiry() } : fields;
     const isKeyed = this.hasIdempotencyKeys && random.chance(0.3);
     const context = isKeyed
@@ -93,6 +96,10 @@ export class RandomRequests {
       const value = new Uint8Array(VALUE_BYTES_MAX * random.next());
       send("Put", { key, value, ...(choice < 0.8 ? expiry : {}) });
     }
+  }
+
+  #addsLease(): boolean {
+    return this.#hasTtls && this.#random.chance(0.15) && this.#leaseCount++ < LEASES_MAX;
   }
 
   #lastingExpiry(): PutRequestInit {

@@ -2,6 +2,7 @@
  * Demands success from a healthy cluster. The other checkers accept a timeout or a missing response, so they would pass
  * a member that does nothing. Here every voter must serve each kind of request at the first attempt.
  */
+
 import {
   type EtcdError,
   errCompacted,
@@ -9,6 +10,7 @@ import {
   errTimeout,
   type Services,
 } from "../../src/api/index.ts";
+import { CommandKind } from "../../src/state/machine/index.ts";
 import type { KvRequest } from "./checkers/kv-operations.ts";
 import { CLIENT_CONTEXT, ClientCall } from "./client-call.ts";
 import { keepAlive } from "./lease-oracle.ts";
@@ -52,9 +54,15 @@ export class ServiceCheck {
     }
     const leader = this.#parts.cluster.leader();
     if (leader === null || this.#isBroken()) return;
-    const { store } = leader.member!.state;
+    const { store, lessor } = leader.member!.state;
+    const put = { kind: "put", key: KEY, value: "with a TTL", lease: FIRST_LEASE - 1n } as const;
+    const hasTtl =
+      leader.member!.parts.knownCommands.isKnownToAll(CommandKind.deadlineWrite) &&
+      this.#request(leader, { ...put, ttlMs: 1000 * LEASE_SECONDS }) &&
+      this.#request(leader, { ...put, value: "without a TTL", lease: 0n });
     const error = this.attempt(leader, { kind: "compact", revision: store.revision() });
     if (error !== errCompacted) this.#judge(leader, "a compaction", error);
+    if (hasTtl) this.#await("the end of a compacted version's lease", () => !lessor.has(put.lease));
   }
 
   /** Transfers the leadership, and then adds, promotes and removes a member. */
@@ -77,7 +85,10 @@ export class ServiceCheck {
     changes.begin(machine);
     this.#await(`the start of ${machine.name}`, () => machine.isReady);
     if (machine.member?.options.autoPromote) {
-      this.#await("an automatic promotion", () => this.voters().includes(machine));
+      this.#await(
+        "an automatic promotion",
+        () => !via.member!.state.membership.member(machine.memberId).isLearner,
+      );
     } else {
       this.#change(via, "a promotion", (services, call) =>
         services.cluster.memberPromote({ ID: machine.memberId }, call),
@@ -92,7 +103,8 @@ export class ServiceCheck {
 
   voters(): SimMember[] {
     const { cluster } = this.#parts;
-    const { voters } = cluster.leader()!.member!.node.raft.configuration;
+    this.#await("an election", () => cluster.leader() !== null);
+    const voters = cluster.leader()?.member?.node.raft.configuration.voters ?? [];
     return cluster.serving().filter((each) => !each.isRetired && voters.includes(each.memberId));
   }
 

@@ -65,6 +65,8 @@ export interface RunResult {
   readonly snapshots: number;
   /** Number of compactions that members have proposed to make room. */
   readonly compactions: number;
+  /** Number of replaced versions whose deadline a client has read. */
+  readonly checkedDeadlines: number;
   /** How many keys users saw and wrote while authentication was on, root aside. */
   readonly judgedKeys: { readonly read: number; readonly write: number };
   /** How many logins were given a token, and how many had a password that was not right. */
@@ -371,8 +373,8 @@ class SimRun {
     const parts = { world: this.#world, cluster: this.#cluster, recorder: this.#recorder };
     const check = new ServiceCheck(parts);
     new SpaceCheck(parts, check).run();
-    check.checkRequests();
-    if (this.#profile.faults.membership !== undefined)
+    if (!this.#isBroken()) check.checkRequests();
+    if (!this.#isBroken() && this.#profile.faults.membership !== undefined)
       check.checkMembership(this.#faults.membership);
   }
 
@@ -427,6 +429,7 @@ class SimRun {
       watchResponses,
       snapshots: this.#network.counts.snapshots,
       compactions: this.#oracles.space.compactionCount,
+      checkedDeadlines: this.#oracles.versions.checkedCount,
       judgedKeys: this.#auth?.oracle.judged ?? { read: 0, write: 0 },
       judgedLogins: this.#auth?.oracle.judgedLogins ?? { accepted: 0, refused: 0 },
     };

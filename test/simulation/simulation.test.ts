@@ -3,11 +3,13 @@
 
 import { expect, test } from "bun:test";
 import { forEachSeed, runs } from "../../src/io/testing/test-seed.ts";
+import { longTest } from "../support/long-test.ts";
 import { RUN_LIMITS } from "./run-limits.ts";
 import { runSeed } from "./sim-run.ts";
 import { SimWorld } from "./sim-world.ts";
 
 const COUNT = Number(process.env.CAIRN_SIM_SEEDS ?? runs(20));
+const FOCUSED_RUNS = 10;
 const USER_RUNS = runs(12);
 
 test("a seed is one run: twice the same trace, line by line", () => {
@@ -64,6 +66,18 @@ test("clusters keep their promises", () => {
   // The runs did something.
   expect(answered).toBeGreaterThan(COUNT * 30);
 });
+
+for (const focus of ["deadlines", "full"]) {
+  longTest(`clusters keep their promises in runs with the focus ${focus}`, async () => {
+    let count = 0;
+    forEachSeed(FOCUSED_RUNS, (seed) => {
+      const { violations, compactions, checkedDeadlines } = runSeed({ seed, focus });
+      expect(violations).toEqual([]);
+      count += focus === "full" ? compactions : checkedDeadlines;
+    });
+    expect(count).toBeGreaterThan(0);
+  });
+}
 
 test("an archive restores every state of its cluster, and replaced members acknowledge nothing", () => {
   let answered = 0;

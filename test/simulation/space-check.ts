@@ -14,6 +14,8 @@ const SMALL_QUOTA_BYTES = 1 << 20;
 const VALUE_BYTES = { quota: 12_000, disk: 250_000 };
 const WRITE_MS_MAX = 5000;
 const RESUME_MS_MAX = 10_000;
+/** No write waits for the disk of a follower, so the load must not fill a disk within the time of one compaction. */
+const DISK_PAUSE_MS = 100;
 const RETRY_MS = 200;
 /** Share of the possible runs that also take the longer checks. */
 const LONG_CHECK_SHARE = 0.4;
@@ -56,6 +58,7 @@ export class SpaceCheck {
     for (let at = 0; at < totalBytes / valueBytes + voters.length && !this.#isBroken(); at++) {
       const error = this.#put(voters[at % voters.length]!, key, valueBytes);
       if (error !== null) this.#report("overwrite-failed", error.message);
+      if (valueBytes === VALUE_BYTES.disk) this.#world.runUntil(this.#world.nowMs + DISK_PAUSE_MS);
     }
   }
 

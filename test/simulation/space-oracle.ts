@@ -63,6 +63,8 @@ export class SpaceOracle {
   }
 
   #removes(simulated: SimMember): void {
+    const { lessor, store } = simulated.member!.state;
+    if (lessor.firstDetachedAt <= store.compactRevision()) return;
     if (isFull(simulated) && !hasReclaimableHistory(simulated.member!)) return;
     const message = `${simulated.name} removes unused leases although it has room or history`;
     this.#report({ rule: "needless-removal", message });
