@@ -37,7 +37,8 @@ test("every flag is drawn, chosen by a simulation, or irrelevant for a stated re
 
 test("every drawn flag takes several values, and members of one cluster differ in it", () => {
   const [seen, differing] = [new Set(), new Set()];
-  for (let seed = 1; seed <= 60; seed++) {
+  const isDone = () => seen.size === 2 && differing.size === Object.keys(FLAG_DRAWS).length - 1;
+  for (let seed = 1; seed <= SEEDS_MAX && !isDone(); seed++) {
     const settings = new RandomSettings(new SeededRandom(seed), profileOf(seed).settings);
     const [one, other] = ["m1", "m2"].map((name) => settings.next(name).flags);
     for (const flag of Object.keys(FLAG_DRAWS)) {
