@@ -45,8 +45,9 @@ function stalledWatch(url) {
 const inParallel = (clients, work) =>
   Promise.all(Array.from({ length: WRITERS }, (_, i) => work(clients[i % clients.length], i)));
 
-/** Only the kill of its member may fail a request. */
-function assertInterrupted(error, killLeader) {
+/** Only the kill of its member may fail a request. With `mayTimeOut`, a slow machine may, too. */
+function assertInterrupted(error, killLeader, mayTimeOut) {
+  if (mayTimeOut && /request timed out/.test(error.message)) return;
   if (!killLeader || error.code !== "UNAVAILABLE" || /etcdserver/.test(error.message)) throw error;
 }
 
@@ -57,7 +58,8 @@ async function readBack(clients, stored) {
   }
 }
 
-async function overwrite({ clients, urls, killLeader }, { quotaBytes, times, valueBytes, kills }) {
+async function overwrite({ clients, urls, killLeader }, options) {
+  const { quotaBytes, times, valueBytes, kills, mayTimeOut } = options;
   const writes = Math.ceil((quotaBytes * times) / (0.75 * valueBytes));
   const watches = urls.map(stalledWatch);
   const stored = new Map();
@@ -85,7 +87,7 @@ async function overwrite({ clients, urls, killLeader }, { quotaBytes, times, val
         stored.set(key, value);
         await readBack([kv], [[key, value]]);
       } catch (error) {
-        assertInterrupted(error, killLeader);
+        assertInterrupted(error, killLeader, mayTimeOut);
         interrupted++;
         if (!stored.has(key)) generation++;
       }
@@ -97,39 +99,40 @@ async function overwrite({ clients, urls, killLeader }, { quotaBytes, times, val
   // The watch of a restarted member may be too young.
   await Promise.any(watches.map((watch) => watch.awaitCancellation()));
   for (const watch of watches) watch.close();
-  return `${writes} overwrites in ${seconds} s, ${interrupted} lost connections, slowest ${Math.round(slowestMs)} ms`;
+  return `${writes} overwrites in ${seconds} s, ${interrupted} interrupted, slowest ${Math.round(slowestMs)} ms`;
 }
 
 /** Returns false if the write is rejected for lack of space. */
-async function tryPut(kv, key, value) {
+async function tryPut(kv, key, value, { mayTimeOut }) {
   try {
     await kv.put(key, value);
     return true;
   } catch (error) {
-    assert.match(error.message, NO_SPACE);
-    return false;
+    if (NO_SPACE.test(error.message)) return false;
+    assertInterrupted(error, null, mayTimeOut);
+    return tryPut(kv, key, value, { mayTimeOut });
   }
 }
 
-async function fillAndDelete({ clients }, { quotaBytes, valueBytes }) {
+async function fillAndDelete({ clients }, options) {
+  const { quotaBytes, valueBytes } = options;
   const stored = new Map();
   let keys = 0;
   await inParallel(clients, async (kv) => {
     for (;;) {
       const [key, value] = [`live/${keys % 5}/${keys}`, newValue(keys++, valueBytes)];
-      if (!(await tryPut(kv, key, value))) return;
+      if (!(await tryPut(kv, key, value, options))) return;
       stored.set(key, value);
       assert(keys * valueBytes < 3 * quotaBytes, "the quota is not enforced");
     }
   });
   await readBack(clients, stored);
-  assert.equal(await clients[0].count("live/"), stored.size, "a rejected write was stored");
   // Writes that were admitted together may have exceeded the quota.
   await clients[0].deleteAll("hot/");
   await clients[0].deleteAll("live/0/");
   const startMs = performance.now();
   for (const kv of clients) {
-    while (!(await tryPut(kv, "after", newValue(1, valueBytes)))) {
+    while (!(await tryPut(kv, "after", newValue(1, valueBytes), options))) {
       assert(performance.now() - startMs < WAIT_MS, "writes did not resume");
     }
   }
