@@ -35,8 +35,13 @@ export function checkStoreExists(directory: string): void {
 function createDurably(directory: string): void {
   if (existsSync(directory)) return;
   createDurably(dirname(directory));
-  // With `recursive`, it is not an error if another program has just created the directory.
-  mkdirSync(directory, { recursive: true, mode: 0o700 });
+  try {
+    // With `recursive`, Node would report a read-only file system as a missing directory.
+    mkdirSync(directory, { mode: 0o700 });
+  } catch (error) {
+    // Another program may have just created it.
+    if ((error as NodeJS.ErrnoException).code !== "EEXIST") throw error;
+  }
   const parent = openSync(dirname(directory), "r");
   try {
     fsyncSync(parent);

@@ -16,6 +16,7 @@ const MESSAGES_MAX = 1000;
 const WAITING = "waiting for another process to release the db file";
 
 const CORRUPT = "this member's data is corrupt";
+const CLUSTER_ADVICE = /`cairn (?:util repair|ctl member)|`etcdutl|other member|--wal-dir/;
 
 /** Beginnings of the warnings that are not printed. Any other warning is, including those of later releases. */
 const OMITTED: readonly string[] = [
@@ -62,7 +63,7 @@ export function describeEntry({ msg, error }: LogEntry): string | undefined {
 
 /** Replaces the advice for the operator of a cluster. */
 function describeCorruption(error: string): string {
-  const facts = error.split(/(?<=[.;]) /).filter((part) => !part.includes("cairn util repair"));
+  const facts = error.split(/(?<=[.;]) /).filter((part) => !CLUSTER_ADVICE.test(part));
   return (
     `the store is corrupt: ${facts.join(" ").replace(/[.;]$/, "")}. A copy that was made while the ` +
     "store was open can look like this. Move the directory aside, and restore a backup in its place"

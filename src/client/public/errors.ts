@@ -254,7 +254,8 @@ const UNSENT_RESPONSE = "grpc: trying to send message larger than max";
 
 const TXN_LIMIT =
   "; by default, the limit is 128 writes and 128 conditions or reads. " +
-  'To raise it, run "cairn ctl config set max-txn-ops N"';
+  'To raise it, run "cairn ctl --endpoints URL config set max-txn-ops N". ' +
+  "An opened directory has its URL in the file member/endpoint";
 
 const DIAL_FAILURE = /desc = "(?:transport: )?(?:Error while dialing: )?(?:dial tcp )?(.*)"$/s;
 

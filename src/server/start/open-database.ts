@@ -108,9 +108,9 @@ function lock(options: LockOptions, file: DiskFile, path: string): void {
     if (isOpened(embedding) && attempts * LOCK_RETRY_MS >= OPEN_WAIT_MS) {
       throw new StartProblem(
         `another process has locked ${path}. Programs can share a directory only if they all use ` +
-          "open(), run as the same user and see the same /tmp, and not on Windows. A container or " +
-          "a systemd service with PrivateTmp or DynamicUser has its own /tmp: run both programs " +
-          "inside of it, or set PrivateTmp=no",
+          "open() with the same real path, run as the same user and see the same /tmp, and not on " +
+          "Windows. A container or a systemd service with PrivateTmp or DynamicUser has its own " +
+          "/tmp: run both programs inside of it, or set PrivateTmp=no",
       );
     }
     if (attempts === 0 && !isOpened(embedding)) {

@@ -205,10 +205,17 @@ describeLong("the life of an embedded member", () => {
     });
     await expect(large).rejects.toThrow(/128 writes.*max-txn-ops/);
     await kv.close();
+    const expectOwnAdvice = async () => {
+      const { message } = await open(store).catch((error) => error);
+      expect(message).toContain("restore a backup");
+      expect(message).not.toMatch(/(?:this|other) member|cluster|peers| --/);
+    };
+    renameSync(join(store, "member", "wal"), join(project, "wal"));
+    await expectOwnAdvice();
+    rmSync(join(store, "member", "wal"), { recursive: true, force: true });
+    renameSync(join(project, "wal"), join(store, "member", "wal"));
     writeFileSync(join(store, "member", "snap", "db"), "x".repeat(50_000));
-    const { message } = await open(store).catch((error) => error);
-    expect(message).toContain("restore a backup");
-    expect(message).not.toMatch(/member\b[^/]|cluster|peers|--/);
+    await expectOwnAdvice();
   });
 
   const unshare = ["unshare", "--map-current-user", "--keep-caps", "--mount"];

@@ -210,6 +210,15 @@ describeLong("open", () => {
       await until(() => members().length === 0);
       const second = start(`${count} await kv.close();`);
       expect([await second.exited, second.lines, members()]).toEqual([0, ["3"], []]);
+      const lock = 'console.log(String((await kv.tryLock("job", { ttl: "5s" })) !== null));';
+      const crashed = start(`${lock} process.exit(1);`);
+      await crashed.exited;
+      await until(() => members().length === 0);
+      // The stop record has the remaining time in whole seconds.
+      const expiredMs = Date.now() + 6000;
+      await until(() => Date.now() > expiredMs);
+      const next = start(`${lock} await kv.close();`);
+      expect([await next.exited, crashed.lines, next.lines]).toEqual([0, ["true"], ["true"]]);
     } finally {
       await s3.stop();
     }
