@@ -1,6 +1,7 @@
 /** Compares a survivor's log with those of the peers that it is connected to. */
 import * as z from "zod/mini";
 import { EMPTY_BYTES, utf8, utf8Text } from "../../base/bytes.ts";
+import { pause } from "../../io/index.ts";
 import type { PeerAnswer } from "../../peer/index.ts";
 import { type LogEnd, outdatedLogError } from "../../self-managed/index.ts";
 import type { Member } from "../../server/index.ts";
@@ -9,12 +10,17 @@ import { hexId } from "../../state/cluster/index.ts";
 const LOG_END_REQUEST = "log-end";
 const LOG_END = z.object({ lastTerm: z.number(), lastIndex: z.number() });
 const TIMEOUT_MS = 5000;
+/** Time from the request in which a peer that was started just before it can still connect. */
+const START_MS = 5000;
+const POLL_MS = 250;
 
 export interface LogComparison {
   /** Names the peer that must recover the quorum instead; null if no peer has a more recent log. */
   readonly error: string | null;
   /** Lines for the preview, which say whose logs were compared. */
   readonly lines: readonly string[];
+  /** Returns whether another peer has connected since the comparison. */
+  isIncomplete(): boolean;
 }
 
 export function serveLogEnd({ edge, node }: Member): void {
@@ -24,12 +30,18 @@ export function serveLogEnd({ edge, node }: Member): void {
   });
 }
 
-export async function comparePeerLogs(member: Member): Promise<LogComparison> {
+/** `requestMs` is the monotonic time at which the member began to handle the request. */
+export async function comparePeerLogs(member: Member, requestMs: number): Promise<LogComparison> {
   const { state, memberId, node, options } = member;
-  const { transport } = options;
-  const connected = state.membership
-    .members()
-    .filter(({ id }) => id !== memberId && !Number.isNaN(transport.activeSinceMs(id)));
+  const { transport, clock } = options;
+  const peers = state.membership.members().filter(({ id }) => id !== memberId);
+  const isConnected = ({ id }: { id: bigint }): boolean =>
+    !Number.isNaN(transport.activeSinceMs(id));
+  while (!peers.every(isConnected) && clock.monotonicMs() < requestMs + START_MS) {
+    await pause(clock, POLL_MS);
+  }
+  const connected = peers.filter(isConnected);
+  const missing = peers.filter((peer) => !connected.includes(peer));
   const reported: (LogEnd & { name: string })[] = [];
   const silent: string[] = [];
   const responses = connected.map(
@@ -43,18 +55,30 @@ export async function comparePeerLogs(member: Member): Promise<LogComparison> {
     if (end === null) silent.push(name || hexId(id));
     else reported.push({ ...end, name: name || hexId(id) });
   }
-  const lines = [
-    reported.length > 0
-      ? `Compared: no log is more recent on ${reported.map(({ name }) => name).join(", ")}.`
-      : "Compared: no other member has reported its log. If one still has its data, start it first.",
-  ];
+  const lines: string[] = [];
+  if (reported.length > 0) {
+    lines.push(
+      `Compared: no log is more recent on ${reported.map(({ name }) => name).join(", ")}.`,
+    );
+  }
+  if (missing.length > 0) {
+    const names = missing.map(({ id, name }) => name || hexId(id)).join(", ");
+    lines.push(
+      `Not compared: ${names}, to which there is no connection. ` +
+        "If one of them still has its data, start it, and wait until it is compared.",
+    );
+  }
   if (silent.length > 0) {
     lines.push(
       `Warning: the log of ${silent.join(", ")} is unknown, and may have writes that this member lacks. ` +
         'To compare the logs yourself, see "Force a new cluster" in docs/reference/offline-recovery.md.',
     );
   }
-  return { error: outdatedLogError(node.raft, reported), lines };
+  return {
+    error: outdatedLogError(node.raft, reported),
+    lines,
+    isIncomplete: () => missing.some(isConnected),
+  };
 }
 
 /** Returns null after a timeout, and for a peer that runs an earlier release or has no disk. */

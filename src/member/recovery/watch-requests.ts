@@ -63,7 +63,7 @@ export function hasLeader({ node, memberId }: Member): boolean {
   return node.leader() !== 0n && node.raft.configuration.voters.includes(memberId);
 }
 
-/** Returns the reason for a rejection, or null if the request was a preview or was withdrawn. */
+/** Returns the reason for a rejection, or null if the request was a preview, was withdrawn or must be retried. */
 async function decide(
   parts: RequestParts,
   files: RecoveryFiles,
@@ -72,6 +72,7 @@ async function decide(
   const { options, node, state, clusterId } = member;
   const [isPreview, expiryMs] = [files.isPreview(), files.expiryMs()];
   const { lastIndex } = node.raft;
+  const requestMs = options.clock.monotonicMs();
   let inspection: Inspection = { view: { kind: "none" } };
   if (archive !== null) {
     const { inspectArchive } = await import("./survivor-archive.ts");
@@ -86,13 +87,14 @@ async function decide(
   }
   if (parts.isStopping()) return null;
   // The archive may be slow, and the state of the peers must be recent when the member decides.
-  const logs = await comparePeerLogs(member);
+  const logs = await comparePeerLogs(member, requestMs);
   if (parts.isStopping()) return null;
   const obstacle = await parts.checkPeers(isPreview);
   if (parts.isStopping() || files.expiryMs() !== expiryMs) return null;
   if (hasLeader(member) || node.raft.lastIndex !== lastIndex) return HAS_LEADER;
   if (obstacle !== null) return obstacle;
   if (logs.error !== null) return logs.error;
+  if (logs.isIncomplete()) return null;
   if (lastIndex === 0) return "this member has no data";
   const plan = planRecovery({
     archive: inspection.view,

@@ -84,7 +84,19 @@ test.each([false, true])(
 test("stopping the other survivor overrides the choice", () =>
   withSurvivors(false, async (cluster, deposed, current) => {
     await cluster.stop([current]);
-    expect(await response(cluster, deposed, RECOVERY_PLAN)).toContain("no other member has");
+    expect(await response(cluster, deposed, RECOVERY_PLAN)).toMatch(
+      new RegExp(`Not compared: .*${current.name}`),
+    );
+  }));
+
+test("a survivor that starts just after the request is still compared", () =>
+  withSurvivors(false, async (cluster, deposed, current) => {
+    await cluster.stop([current]);
+    await cluster.flush();
+    const rejection = response(cluster, deposed, RECOVERY_REJECTED);
+    await cluster.flush();
+    cluster.site.deploy(current);
+    expect(await rejection).toContain(`${current.name} has a more recent log`);
   }));
 
 test("a survivor of an earlier release causes only a warning", () =>
