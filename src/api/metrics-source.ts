@@ -191,7 +191,14 @@ export interface ArchiveState {
 }
 
 export type ArchiveAccess =
-  "unknown" | "ok" | "empty" | "missing-key" | "unreadable" | "unwritable" | "timeout";
+  | "unknown"
+  | "ok"
+  | "empty"
+  | "missing-key"
+  | "missing-key-source"
+  | "unreadable"
+  | "unwritable"
+  | "timeout";
 
 /** Whether the restored data differed, the member lacked the memory or disk space for a test, or the restore failed. */
 export type RestoreTestFailure = "mismatch" | "resources" | "error";

@@ -6,6 +6,8 @@ export interface ObjectKeys {
   newest(): Promise<ObjectKey>;
   /** Returns null if there is no such key. */
   find(id: string): Promise<ObjectKey | null>;
+  /** Reads the keys again. Returns false if that fails, in which case the earlier keys stay in use. */
+  reload?(): Promise<boolean>;
 }
 
 export interface ObjectKey {

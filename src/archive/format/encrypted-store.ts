@@ -61,9 +61,9 @@ export class EncryptedStore implements ObjectStore {
     return this.#keys?.ids() ?? [];
   }
 
-  /** The search for a key that does not exist reads the keys again, unless that has just happened. */
-  async reloadKeys(): Promise<void> {
-    await this.#keys?.find("");
+  /** Returns false if the keys can no longer be read from their source. */
+  async reloadKeys(): Promise<boolean> {
+    return (await this.#keys?.reload?.()) ?? true;
   }
 
   async create(name: string, bytes: Uint8Array): Promise<boolean> {

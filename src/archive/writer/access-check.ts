@@ -55,12 +55,12 @@ export class AccessCheck {
     const archive = this.#archive;
     let failure: ArchiveAccess = "unreadable";
     try {
-      await this.#keys.reloadKeys();
+      const hasKeySource = await this.#keys.reloadKeys();
       if (!(await archive.isPrepared())) return "empty";
       await readCurrent(archive);
       failure = "unwritable";
       await archive.prepare();
-      return "ok";
+      return hasKeySource ? "ok" : "missing-key-source";
     } catch (error) {
       if (!isArchiveError(error)) throw error;
       this.#logger.warn("this member cannot use the archive", { error: error.message });

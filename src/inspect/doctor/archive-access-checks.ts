@@ -32,6 +32,12 @@ export function accessFindings(facts: ClusterFacts): Finding[] {
   const exists = members.some(({ archive }) => archive.access === "ok");
   return members.flatMap((member): Finding[] => {
     const { access } = member.archive;
+    if (access === "missing-key-source") {
+      const what = `${nameOf(member)} would fail to restart, because it can no longer read the archive's keys.`;
+      const remedy =
+        'Restore its key file. For the cause, search its log for "failed to reload the archive encryption keys".';
+      return [{ severity: "risk", what, remedy }];
+    }
     if (!Object.hasOwn(FAILURES, access)) return [];
     if (access === "empty" && (!exists || member.report.archive?.isApart)) return [];
     const [failure, remedy] = FAILURES[access]!;

@@ -4,17 +4,22 @@ import type { MemberReport } from "./cluster-facts.ts";
 
 /** Minimum number of syncs of the log from which the speed of its disk is estimated. */
 const SYNCS_MIN = 1000;
+/** Minimum number of round trips to a peer, because the first ones include the stalls of a start. */
+const ROUND_TRIPS_MIN = 20;
 
 export type Buckets = Pick<Histogram, "bounds" | "counts">;
+
+const countOf = ({ counts }: Buckets): number => counts.reduce((sum, count) => sum + count, 0);
 
 /** `roundTrips` has one histogram for each peer, and the slowest peer determines the result. */
 export function latenciesOf(
   syncs: Buckets | undefined,
   roundTrips: readonly Buckets[],
 ): Pick<MemberReport, "syncSeconds" | "roundTripSeconds"> {
-  const hasEnoughSyncs =
-    syncs !== undefined && syncs.counts.reduce((sum, count) => sum + count, 0) >= SYNCS_MIN;
-  const medians = roundTrips.map(({ bounds, counts }) => quantileOf(bounds, counts, 0.5));
+  const hasEnoughSyncs = syncs !== undefined && countOf(syncs) >= SYNCS_MIN;
+  const medians = roundTrips
+    .filter((trips) => countOf(trips) >= ROUND_TRIPS_MIN)
+    .map(({ bounds, counts }) => quantileOf(bounds, counts, 0.5));
   return {
     syncSeconds: hasEnoughSyncs ? quantileOf(syncs.bounds, syncs.counts, 0.99) : 0,
     roundTripSeconds: Math.max(0, ...medians),

@@ -19,13 +19,19 @@ function foreignPeers(facts: ClusterFacts): Finding[] {
     const ids = member.report.diagnostics?.foreignClusterIds ?? [];
     if (ids.length === 0) return [];
     const name = nameOf(member);
-    const what = `Members of another cluster (${ids.join(", ")}) expect one of their peers at the peer URL of ${name}.`;
+    const what =
+      `Members of another cluster (${ids.join(", ")}) have just tried to ` +
+      `connect to one of their peers at the peer URL of ${name}.`;
+    const find = `To find their addresses, search the log of ${name} for "cluster ID mismatch".`;
+    // A member that has started a cluster by mistake has no peers.
+    if (facts.members.length > 1) {
+      const remedy = `${find} Stop them, or correct their settings, and check again after ten seconds.`;
+      return [{ severity: "risk", what, remedy }];
+    }
     const remedy =
-      `To find their addresses, search the log of ${name} for "cluster ID mismatch", ` +
-      `and run doctor there. If ${name} ` +
-      "has lost its data and started a new cluster, stop it, and replace it in the other cluster. If " +
-      "the other cluster is obsolete, stop its members.";
-    return [{ severity: facts.members.length === 1 ? "fault" : "risk", what, remedy }];
+      `${find} If ${name} has lost its data and started a new cluster, stop it, and replace it in ` +
+      "the other cluster. If the other cluster is obsolete, stop its members.";
+    return [{ severity: "fault", what, remedy }];
   });
 }
 

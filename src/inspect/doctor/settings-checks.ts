@@ -29,7 +29,7 @@ function differences(facts: ClusterFacts): Finding[] {
       ? [
           {
             severity: "risk",
-            what: `${what} One member's value can stop writes or backups.`,
+            what: `${what} One member's value can stop writes or backups, or remove history.`,
             remedy,
           },
         ]

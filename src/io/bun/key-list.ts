@@ -48,6 +48,7 @@ export class KeyList implements ObjectKeys {
   readonly #logger: Logger;
   #keys: readonly ObjectKey[];
   #readAtMs: number;
+  #isReadable = true;
 
   private constructor(source: KeySource, keys: readonly ObjectKey[], clock: Clock, logger: Logger) {
     this.#source = source;
@@ -82,12 +83,18 @@ export class KeyList implements ObjectKeys {
     return found();
   }
 
+  async reload(): Promise<boolean> {
+    await this.#refresh(this.#source.kind === "file" ? 0 : SEARCH_MS);
+    return this.#isReadable;
+  }
+
   /** Reads the keys again. Keeps the old ones if that fails. */
   async #refresh(ageMs: number): Promise<void> {
     const nowMs = this.#clock.monotonicMs();
     if (nowMs - this.#readAtMs < ageMs) return;
     this.#readAtMs = nowMs;
     const keys = await readKeys(this.#source, this.#clock);
+    this.#isReadable = typeof keys !== "string";
     if (typeof keys !== "string") this.#keys = keys;
     else this.#logger.warn("failed to reload the archive encryption keys", { error: keys });
   }

@@ -9,6 +9,7 @@ import {
   chmodSync,
   copyFileSync,
   renameSync,
+  rmSync,
   truncateSync,
   writeFileSync,
 } from "node:fs";
@@ -278,6 +279,8 @@ concurrentLongTest("the keys of the archive", async () => {
   await operator.gone(/archive/);
   const leader = await cluster.waitForLeader();
   const [follower] = cluster.othersOf(leader);
+  rmSync(keyFile(follower));
+  await operator.finding(/can no longer read the archive's keys/);
   writeFileSync(keyFile(follower), newKey());
   const cannotDecrypt = new RegExp(`${follower.name} cannot decrypt`);
   expect((await operator.finding(cannotDecrypt)).severity).toBe("risk");

@@ -45,12 +45,12 @@ test("a member is known by its status and its metrics", () => {
 test("the round-trip time is that of the slowest peer", () => {
   const name = "etcd_network_peer_round_trip_time_seconds_bucket";
   const page = `
-${name}{To="a",le="0.1"} 10
-${name}{To="a",le="0.3"} 10
-${name}{To="a",le="+Inf"} 10
+${name}{To="a",le="0.1"} 100
+${name}{To="a",le="0.3"} 100
+${name}{To="a",le="+Inf"} 100
 ${name}{To="b",le="0.1"} 0
-${name}{To="b",le="0.3"} 10
-${name}{To="b",le="+Inf"} 10
+${name}{To="b",le="0.3"} 100
+${name}{To="b",le="+Inf"} 100
 `;
   const report = reportOf({ errors: [] }, new MetricsPage(page), {});
   expect(report.roundTripSeconds).toBeCloseTo(0.2);
