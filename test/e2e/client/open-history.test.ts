@@ -4,9 +4,11 @@ import { readdirSync, rmSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { startMember } from "../../../src/client/embed/index.ts";
 import { open } from "../../../src/client/embed/main.ts";
-import { longTest } from "../../support/long-test.ts";
+import { describeLong, longTest } from "../../support/long-test.ts";
+import { testWithProgram } from "../../support/other-program.ts";
 import { until } from "../../support/until.ts";
 import { createProject, startProgram } from "../../support/user-project.ts";
+import { BUCKET, startS3 } from "../archive/s3-server.ts";
 
 const RETENTION = "auto-compaction-retention";
 
@@ -98,4 +100,30 @@ longTest("a cluster keeps its own setting, and the option warns once", async () 
   expect(await retentionAfter(member.url, { history: "1h" })).toBe("");
   expect(await retentionAfter(member.url, { history: "2h" })).toBe("");
   expect(warnings()).toEqual([expect.stringContaining("a cluster keeps its own setting")]);
+});
+
+describeLong("a bucket", () => {
+  testWithProgram("minio", "minio", "remembers its history for the next program", async () => {
+    const s3 = await startS3("minio");
+    const bucket = `s3://${BUCKET}/${crypto.randomUUID()}`;
+    const run = async (body) => {
+      const program = startProgram(
+        project,
+        bucket,
+        `${body}; await kv.close();`,
+        "node",
+        s3.environment,
+      );
+      expect(await program.exited, program.errors).toBe(0);
+      return program.lines;
+    };
+    try {
+      await run(`await (await open("${bucket}", { history: "1h" })).close()`);
+      const list = "(await kv.etcd.settingList()).settings";
+      const print = `console.log(${list}.find(({ name }) => name === "${RETENTION}").value)`;
+      expect(await run(print)).toEqual(["1h"]);
+    } finally {
+      await s3.stop();
+    }
+  });
 });
