@@ -403,8 +403,11 @@ const TROUBLES: [string, Partial<ClusterFacts>, [check: string, what: RegExp, re
     ],
     [
       "a single voter's disk is full",
-      report({ isDiskFull: true, space: { ...NO_SPACE, liveBytes: 100 } }),
-      [["room", /rejects writes, because its disk.*100 B of live keys/, /^Delete keys/]],
+      {
+        ...report({ isDiskFull: true, space: { ...NO_SPACE, liveBytes: 100 } }),
+        space: [{ name: "blobs/", bytes: 100, keys: 1 }],
+      },
+      [["room", /rejects writes, because its disk.*100 B of live keys.*blobs/, /^Delete keys/]],
     ],
     ["history gives way to a small disk", report({ diskFreeBytes: 1e8, reclaimableBytes: 50 }), []],
     [

@@ -23,7 +23,7 @@ import {
   survivorOf,
 } from "./self-managed-checks.ts";
 import { settingOf, settings } from "./settings-checks.ts";
-import { contentsText, stateRemedy } from "./space-advice.ts";
+import { contentsText, prefixesText, stateRemedy } from "./space-advice.ts";
 import { certificateRemedy } from "./unreachable.ts";
 
 const LAG_ENTRIES = 5000;
@@ -362,15 +362,10 @@ const space = each(
   (report, memberName, facts) => {
     const { inUseBytes, quotaBytes } = report;
     if (!isSpaceScarce(report)) return null;
-    const largest = facts.space.slice(0, 3).map(({ name, bytes, keys }) => {
-      const where = name === "" ? "keys without a prefix" : name;
-      return `${where} ${byteSizeText(bytes)}${keys === 0 ? " of deleted keys" : ""}`;
-    });
     const percent = Math.floor((100 * inUseBytes) / quotaBytes);
-    const most = largest.length === 0 ? "" : ` Largest prefixes: ${largest.join(", ")}.`;
     const what =
       `${memberName} uses ${percent}% of its ${byteSizeText(quotaBytes)} space quota.` +
-      `${contentsText(report)}${most}`;
+      `${contentsText(report)}${prefixesText(facts)}`;
     const state = stateRemedy(report);
     if (state !== null) return { severity: "risk", what, remedy: `${state}, or ${RAISE_QUOTA}` };
     const first = facts.space.find(({ name, keys }) => name !== "" && keys > 0);
@@ -429,9 +424,11 @@ const history = each("history", "Is the history being compacted?", (report, name
   return { severity: "risk", what, remedy };
 });
 
-const memory = each("memory", "Is there enough memory for more writes?", (report, name) => {
+const memory = each("memory", "Is there enough memory for more writes?", (report, name, facts) => {
   if (!report.isMemoryFull) return null;
-  const what = `${name} has reached its memory limit and rejects all writes.${contentsText(report)}`;
+  const what =
+    `${name} has reached its memory limit and rejects all writes.` +
+    `${contentsText(report)}${prefixesText(facts)}`;
   const remedy = `${stateRemedy(report) ?? DELETE_KEYS}, or restart the member with a higher --memory-limit.`;
   return { severity: "fault", what, remedy };
 });
@@ -462,10 +459,12 @@ const disk = each("disk", "Is the disk of the write-ahead log fast enough?", (re
   return { severity: "risk", what, remedy };
 });
 
-const room = each("room", "Does every disk have enough free space?", (report, name) => {
+const room = each("room", "Does every disk have enough free space?", (report, name, facts) => {
   const { diskFreeBytes, inUseBytes } = report;
   if (report.isDiskFull) {
-    const what = `${name} rejects writes, because its disk is almost full.${contentsText(report)}`;
+    const what =
+      `${name} rejects writes, because its disk is almost full.` +
+      `${contentsText(report)}${prefixesText(facts)}`;
     const remedy = `${stateRemedy(report) ?? DELETE_KEYS}, enlarge the disk, or remove other files from it.`;
     return { severity: "fault", what, remedy };
   }
@@ -477,9 +476,10 @@ const room = each("room", "Does every disk have enough free space?", (report, na
   const what =
     `The disk of ${name} has only ${byteSizeText(diskFreeBytes)} of free space, but should have ` +
     `${byteSizeText(neededBytes)} for the log and a second copy of the database. ` +
-    "When the disk is full, a single voter rejects writes, and any other member exits.";
+    "When the disk is full, a single voter rejects writes, and any other member exits." +
+    (inUseBytes > diskFreeBytes ? `${contentsText(report)}${prefixesText(facts)}` : "");
   const remedy =
-    "Enlarge the disk, or remove other files from it. Do not delete the member's own files.";
+    "Enlarge the disk, remove other files from it, or delete keys. Do not delete the member's own files.";
   return { severity: "risk", what, remedy };
 });
 

@@ -1,6 +1,6 @@
 /** Describes what fills a member's store, from its account of space. */
 import { byteSizeText } from "../../base/byte-size.ts";
-import type { MemberReport } from "./cluster-facts.ts";
+import type { ClusterFacts, MemberReport } from "./cluster-facts.ts";
 
 /** Returns a sentence with a leading space, or "" for a member that does not report its account. */
 export function contentsText({ space }: MemberReport): string {
@@ -16,6 +16,15 @@ export function contentsText({ space }: MemberReport): string {
     .sort(([, a], [, b]) => b - a)
     .map(([name, bytes]) => `${byteSizeText(bytes)} of ${name}`);
   return ` The database holds ${sizes.join(", ")}.`;
+}
+
+/** Returns a sentence with a leading space, or "" if no prefixes are known. */
+export function prefixesText({ space }: ClusterFacts): string {
+  const largest = space.slice(0, 3).map(({ name, bytes, keys }) => {
+    const where = name === "" ? "keys without a prefix" : name;
+    return `${where} ${byteSizeText(bytes)}${keys === 0 ? " of deleted keys" : ""}`;
+  });
+  return largest.length === 0 ? "" : ` Largest prefixes: ${largest.join(", ")}.`;
 }
 
 /** Returns how to free space if leases or other state take more of it than the keys do, and otherwise null. */

@@ -52,7 +52,10 @@ export class ClusterView {
     const refused = isAuthEnabled ? access.refuse(caller.context, "root") : null;
     if (refused !== null) return refused;
     const seen = await this.#look();
-    const isScarce = seen.some(({ report }) => report !== null && isSpaceScarce(report));
+    const isScarce = seen.some(
+      ({ report }) =>
+        report !== null && (isSpaceScarce(report) || report.isDiskFull || report.isMemoryFull),
+    );
     const { last } = state.membership.restores;
     return overviewOf({
       seen,
