@@ -15,6 +15,8 @@ export interface Disk {
   isMountOrLink(path: string): boolean;
   /** Returns the space that files in this directory can still take, or Infinity if that is unknown. */
   freeBytes(directory: string): number;
+  /** Returns the size of the file system, or 0 if that is unknown. */
+  capacityOf?(directory: string): number;
   /** Returns the names in a directory, sorted. */
   list(path: string): string[];
   /** Creates a directory and its missing parents with mode 0700, durably. */

@@ -127,6 +127,11 @@ export class BunDisk implements Disk {
     return blocks === 0 ? Number.POSITIVE_INFINITY : bavail * bsize;
   }
 
+  capacityOf(directory: string): number {
+    const { blocks, bsize } = attempt("statfs", directory, () => fs.statfsSync(directory));
+    return blocks * bsize;
+  }
+
   list(path: string): string[] {
     return attempt("list", path, () => fs.readdirSync(path).sort());
   }

@@ -1,5 +1,5 @@
 /** Caches the free space of the member's disks, and reads it again as time passes and as the log is written. */
-import { type Clock, type Disk, leastFreeBytes } from "../../io/index.ts";
+import { attempt, type Clock, type Disk, leastFreeBytes } from "../../io/index.ts";
 
 export interface FreeSpaceParts {
   readonly disk: Disk;
@@ -21,6 +21,8 @@ export class FreeSpace {
   databaseBytes = Number.POSITIVE_INFINITY;
   /** Free space on the disk of the log if that is another disk, and otherwise Infinity. */
   separateLogBytes = Number.POSITIVE_INFINITY;
+  /** Size of the database's disk, or 0 if it is unknown. */
+  capacityBytes = 0;
   readonly #parts: FreeSpaceParts;
   #nextMs = Number.NEGATIVE_INFINITY;
   #nextWrittenBytes = 0;
@@ -43,6 +45,9 @@ export class FreeSpace {
     const freeIn = (directory: string): number =>
       leastFreeBytes(disk, [directory]) ?? Number.POSITIVE_INFINITY;
     this.databaseBytes = freeIn(databaseDirectory);
+    attempt(() => {
+      this.capacityBytes = disk.capacityOf?.(databaseDirectory) ?? 0;
+    });
     const logBytes = freeIn(logDirectory);
     const isSeparate = Math.abs(logBytes - this.databaseBytes) > SAME_DISK_BYTES;
     this.separateLogBytes = isSeparate ? logBytes : Number.POSITIVE_INFINITY;

@@ -95,32 +95,35 @@ test("a single voter keeps its history if compacting all of it could not make ro
   overwrite(world, 1);
 });
 
-test("a disk counts as crowded only if other files have filled it", () => {
+test("a disk counts as crowded only if other files take most of it", () => {
   const world = start({ compactsWhenFull: false });
   const { account } = world.member.parts;
+  world.disk.capacityOf = () => DISK_BYTES;
   expect(fill(world, () => "key", VALUE)).toBe(errDiskFull);
   expect(account.isDiskCrowded()).toBe(false);
-  world.disk.capacityBytes = world.disk.usedBytes() + (1 << 20);
+  world.disk.capacityOf = () => 3 * DISK_BYTES;
   account.measureDisk();
   expect(account.isDiskCrowded()).toBe(true);
 });
 
-test("compactions stop while another program keeps the disk full", () => {
-  const disk = { freeBytes: 0 };
-  const onDisk = new HistoryOnDisk({
-    account: {
-      freeDiskBytes: () => disk.freeBytes,
-      isDiskCrowded: () => disk.freeBytes < 10,
-      usedBytes: () => 100,
-      use: () => ({ historyBytes: 90 }),
-    },
-    database: { fileBytes: () => 100, openReadTransactions: () => 0 },
-  });
-  expect(onDisk.isExceeded()).toBe(true);
-  onDisk.noteCompaction();
-  expect(onDisk.isExceeded()).toBe(false);
-  disk.freeBytes = 100;
-  expect(onDisk.isExceeded()).toBe(true);
-  onDisk.noteCompaction();
-  expect(onDisk.isExceeded()).toBe(true);
-});
+test.each([
+  [true, true, false],
+  [true, false, true],
+  [false, true, true],
+])(
+  "crowded %p and dispensable %p: history gives way is %p",
+  (isCrowded, isDispensable, givesWay) => {
+    const onDisk = new HistoryOnDisk({
+      account: {
+        freeDiskBytes: () => 20,
+        isDiskCrowded: () => isCrowded,
+        usedBytes: () => 100,
+        pendingBytes: () => 0,
+        use: () => ({ historyBytes: 90 }),
+      },
+      database: { fileBytes: () => 100, openReadTransactions: () => 0 },
+      isDispensable: () => isDispensable,
+    });
+    expect([onDisk.isExceeded(), onDisk.shouldDelay(1)]).toEqual([givesWay, givesWay]);
+  },
+);

@@ -1,6 +1,9 @@
 /**
  * Decides when history must give way to the disk. It may grow the file to a third of the sum of the file's size and the
  * free space, which leaves room for a restore test or a received snapshot. Live data may grow the file beyond that.
+ *
+ * If other files fill the disk of a follower that the cluster can spare, its history is not compacted for that disk,
+ * because all members would lose it. The follower then exits when the disk is full.
  */
 import type { Database } from "../../database/index.ts";
 import type { SpaceAccount } from "./space-account.ts";
@@ -9,6 +12,8 @@ export interface HistoryOnDiskParts {
   readonly account: SpaceAccount;
   readonly database: Pick<Database, "fileBytes" | "sizeBytes" | "openReadTransactions">;
   readonly defragmenter: { run(done: () => void): void };
+  /** Returns whether this member is a follower without which a quorum is connected. */
+  readonly isDispensable: () => boolean;
 }
 
 const DISK_FRACTION = 1 / 3;
@@ -27,8 +32,6 @@ export class HistoryOnDisk {
   #acceptedBytes: number;
   /** Size that the file may keep: its size at the start, within the limit or after a defragmentation. */
   #keptBytes: number;
-  /** True if other files have filled the disk since before the latest compaction, which therefore did not help. */
-  #isFutile = false;
 
   constructor(parts: HistoryOnDiskParts) {
     this.#parts = parts;
@@ -38,8 +41,6 @@ export class HistoryOnDisk {
 
   isExceeded(): boolean {
     const { account, database } = this.#parts;
-    if (this.#isFutile && account.isDiskCrowded()) return false;
-    this.#isFutile = false;
     const fileBytes = database.fileBytes();
     const limitBytes = this.#limitBytes();
     if (fileBytes <= limitBytes || database.openReadTransactions() > 0) this.accept();
@@ -47,7 +48,7 @@ export class HistoryOnDisk {
     // A large value needs adjacent free pages, so the file can also grow while many pages are free.
     const hasGrown = fileBytes > this.#acceptedBytes;
     if (!hasGrown && usedBytes < Math.max(limitBytes, fileBytes) * START_FRACTION) return false;
-    if (account.use().historyBytes >= usedBytes * HISTORY_FRACTION_MIN) return true;
+    if (account.use().historyBytes >= usedBytes * HISTORY_FRACTION_MIN) return !this.#isExcused();
     this.accept();
     return false;
   }
@@ -59,7 +60,7 @@ export class HistoryOnDisk {
     const pendingBytes = account.pendingBytes();
     const roomBytes = Math.max(this.#limitBytes(), database.fileBytes()) * DELAY_FRACTION;
     if (usedBytes + pendingBytes + bytes <= roomBytes) return false;
-    if (this.#isFutile || account.use().historyBytes < usedBytes * DELAYING_FRACTION_MIN)
+    if (this.#isExcused() || account.use().historyBytes < usedBytes * DELAYING_FRACTION_MIN)
       return false;
     return pendingBytes > 0 || this.isExceeded();
   }
@@ -83,7 +84,7 @@ export class HistoryOnDisk {
       return;
     }
     if (account.usedBytes() > limitBytes * START_FRACTION) return;
-    if (account.isDiskCrowded() || database.openReadTransactions() > 0) return;
+    if (this.#isExcused() || database.openReadTransactions() > 0) return;
     this.#keptBytes = Number.POSITIVE_INFINITY;
     defragmenter.run(() => {
       this.#keptBytes = database.fileBytes();
@@ -96,8 +97,7 @@ export class HistoryOnDisk {
     this.#acceptedBytes = this.#parts.database.fileBytes();
   }
 
-  /** Notes that this member has requested a compaction for the disk. */
-  noteCompaction(): void {
-    this.#isFutile = this.#parts.account.isDiskCrowded();
+  #isExcused(): boolean {
+    return this.#parts.account.isDiskCrowded() && this.#parts.isDispensable();
   }
 }

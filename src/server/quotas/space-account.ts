@@ -38,8 +38,6 @@ const RESERVE_BYTES = 4 << 20;
 const DISK_BYTES_PER_BYTE = 3;
 /** With more room on the disk than this, the limits on pending proposals keep them from filling it. */
 const AMPLE_DISK_BYTES = 4 * 2 ** 30;
-/** A member that can use less than this fraction of its earlier space has lost the rest to other files. */
-const CROWDED_FRACTION = 7 / 8;
 
 export class SpaceAccount {
   readonly limits: SpaceLimits;
@@ -49,8 +47,6 @@ export class SpaceAccount {
   readonly #parts: SpaceAccountParts;
   #tombstones = { revision: 0, bytes: 0 };
   #diskRoomBytes = Number.POSITIVE_INFINITY;
-  /** Largest sum of the free space and the member's own files since its start. */
-  #usableDiskBytesMax = 0;
   /** Size of the pending writes that count against the disk. */
   #pendingBytes = 0;
   /** Size of the writes that `#diskRoomBytes` does not reflect yet. */
@@ -164,7 +160,6 @@ export class SpaceAccount {
   measureDisk(): void {
     const { free, database, store } = this.#parts;
     free.read();
-    this.#usableDiskBytesMax = Math.max(this.#usableDiskBytesMax, this.#usableDiskBytes());
     const allocatedBytes = Math.max(0, database.fileBytes() - database.sizeBytes());
     const tombstoneBytes = store.recordSizes().keyBytes + store.keyCount() * ROW_OVERHEAD_BYTES;
     const futureBytes = (database.volatileBytes() + tombstoneBytes) * PAGE_RATIO_MAX;
@@ -183,10 +178,14 @@ export class SpaceAccount {
     return this.#pendingBytes;
   }
 
-  /** Returns whether the disk is almost full because other files have taken space since the member's start. */
+  /** Returns whether less than the reserve is free. */
+  isDiskExhausted(): boolean {
+    return this.freeDiskBytes() < this.#diskReserveBytes();
+  }
+
+  /** Returns whether other files take most of the disk. */
   isDiskCrowded(): boolean {
-    if (this.freeDiskBytes() >= 2 * this.#diskReserveBytes()) return false;
-    return this.#usableDiskBytes() < this.#usableDiskBytesMax * CROWDED_FRACTION;
+    return this.#usableDiskBytes() < this.#parts.free.capacityBytes / 2;
   }
 
   #usableDiskBytes(): number {

@@ -81,6 +81,8 @@ export class SpaceReclaimer {
   #defragmentedIndex = 0;
   /** Size of the latest write that was rejected for lack of disk space, or 0. */
   #diskRejectedBytes = 0;
+  /** Only space that has become freeable since that rejection can end it. */
+  #freeableAtRejectionBytes = 0;
   #nextDiskWarningMs = 0;
 
   constructor(parts: SpaceReclaimerParts) {
@@ -136,19 +138,22 @@ export class SpaceReclaimer {
   #expectsDiskRoom(): boolean {
     const { store, account, logTrimmer } = this.#parts;
     if (store.isCompacting() || logTrimmer.isPending()) return true;
-    return account.pendingBytes() > 0 && !account.isDiskCrowded();
+    return account.pendingBytes() > 0 && !account.isDiskExhausted();
   }
 
   /** Returns whether the member rejects writes, because its disk is almost full. */
   isDiskFull(): boolean {
-    const { account, database } = this.#parts;
+    const { account } = this.#parts;
     if (this.#diskRejectedBytes === 0) return false;
     account.measureDisk();
     const shortfallBytes = this.#diskShortfallBytes(this.#diskRejectedBytes);
     if (shortfallBytes === 0) this.#diskRejectedBytes = 0;
-    return (
-      shortfallBytes > account.reclaimableBytes() + database.sizeBytes() - database.inUseBytes()
-    );
+    return shortfallBytes > Math.max(0, this.#freeableBytes() - this.#freeableAtRejectionBytes);
+  }
+
+  #freeableBytes(): number {
+    const { account, database } = this.#parts;
+    return account.reclaimableBytes() + database.sizeBytes() - database.inUseBytes();
   }
 
   /** Schedules a check. Called when a write begins to wait. */
@@ -330,6 +335,7 @@ export class SpaceReclaimer {
   #noteDiskRejection(bytes: number): void {
     const { account, clock, logger } = this.#parts;
     this.#diskRejectedBytes = bytes;
+    this.#freeableAtRejectionBytes = this.#freeableBytes();
     if (clock.monotonicMs() < this.#nextDiskWarningMs) return;
     this.#nextDiskWarningMs = clock.monotonicMs() + DISK_WARNING_INTERVAL_MS;
     logger.warn(
@@ -342,7 +348,7 @@ export class SpaceReclaimer {
   }
 
   #compact(limit: Limit): void {
-    const { store, database, account, onDisk, proposer, clock, logger } = this.#parts;
+    const { store, database, account, proposer, clock, logger } = this.#parts;
     const latest = store.revision();
     const revisions = latest - Math.max(0, store.compactRevision());
     const fraction = limit === "quota" ? this.#keptFraction : 1 / 2;
@@ -362,7 +368,6 @@ export class SpaceReclaimer {
       this.compactedSeconds = Math.floor(clock.wallMs() / 1000);
       // Every compaction reads all live data, so the steps grow while they make no room.
       if (limit === "quota") this.#keptFraction /= 2;
-      if (limit === "disk") onDisk.noteCompaction();
       this.#finish();
     };
     const waiter = { succeed, fail: this.#finish };

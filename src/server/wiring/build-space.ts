@@ -35,6 +35,12 @@ export function buildSpace(
   const { database, wal, memberId } = core.state.storage;
   const { compactor, defragmenter, logTrimmer, autoCompactor } = upkeep;
   const isSingleVoter = (): boolean => node.raft.configuration.voters.length === 1;
+  const isConnectedPeer = (id: bigint): boolean =>
+    id !== memberId && !Number.isNaN(activeSinceMs(id));
+  const isDispensable = (): boolean => {
+    const { voters } = node.raft.configuration;
+    return !node.isLeader() && voters.filter(isConnectedPeer).length > voters.length / 2;
+  };
 
   const account = new SpaceAccount({
     store,
@@ -66,7 +72,7 @@ export function buildSpace(
     account,
     alarm,
     waiting,
-    onDisk: new HistoryOnDisk({ account, database, defragmenter }),
+    onDisk: new HistoryOnDisk({ account, database, defragmenter, isDispensable }),
     inMemory: new HistoryInMemory({ account, memory, clock }),
     readers: new StalledReaders({ account, database, lacksMemory, clock, logger }),
     unusedLeases: new UnusedLeases({ lessor: leases, store, deadlines, background, clock }),
@@ -77,7 +83,7 @@ export function buildSpace(
     hub,
     clock,
     logger,
-    isConnectedPeer: (id) => id !== memberId && !Number.isNaN(activeSinceMs(id)),
+    isConnectedPeer,
     isSingleVoter,
   });
   parts.add(reclaimer);
