@@ -28,6 +28,12 @@ export function referToTracedFiles(any: string): void {
   existsSync(join(lib, `../../@cairn-kv/${platform}/cairn`));
   existsSync(join(lib, `../../@cairn-kv/${platform}-musl/package.json`));
   existsSync(join(lib, `../../@cairn-kv/${platform}-musl/cairn`));
+  // In the CommonJS build, it can only evaluate the working directory.
+  existsSync(join(process.cwd(), "node_modules/cairn-kv/lib/cairn"));
+  existsSync(join(process.cwd(), `node_modules/@cairn-kv/${platform}/package.json`));
+  existsSync(join(process.cwd(), `node_modules/@cairn-kv/${platform}/cairn`));
+  existsSync(join(process.cwd(), `node_modules/@cairn-kv/${platform}-musl/package.json`));
+  existsSync(join(process.cwd(), `node_modules/@cairn-kv/${platform}-musl/cairn`));
   // With webpack, Next.js traces only the bundle, where @vercel/nft recognizes nothing but a plain `require`.
   __non_webpack_require__("path").join(process.cwd(), "node_modules/cairn-kv/package.json");
   __non_webpack_require__("path").join(process.cwd(), "node_modules/cairn-kv/lib/cairn");
