@@ -120,11 +120,21 @@ function archiveSettingsFindings(facts: ClusterFacts): Finding[] {
   return problems.map((what) => ({ severity: "fault", what, remedy }));
 }
 
+/** The commands for an encrypted archive need its keys. */
+function withKeyFile(finding: Finding, facts: ClusterFacts): Finding {
+  const isEncrypted = reporting(facts).some(
+    ({ report }) => report.diagnostics?.archive?.keyIds.length,
+  );
+  if (!isEncrypted) return finding;
+  const remedy = finding.remedy.replace(/archive [\w-]+ URL/g, "$& --archive-key-file KEY_FILE");
+  return { ...finding, remedy };
+}
+
 export const archive: ClusterCheck = {
   ...archiveOfEach,
   look: (facts) => [
     ...archiveSettingsFindings(facts),
-    ...archiveOfEach.look(facts),
+    ...archiveOfEach.look(facts).map((finding) => withKeyFile(finding, facts)),
     ...accessFindings(facts),
     ...keyFindings(facts),
   ],

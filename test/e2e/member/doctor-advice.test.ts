@@ -60,10 +60,11 @@ class Operator {
     return JSON.parse(stdout);
   }
 
-  async #wait(what, isPresent) {
+  async #wait(what, isPresent, advice = "") {
     let finding;
     const isDone = async () => {
-      finding = (await this.report()).findings.find((each) => what.test(each.what));
+      const { findings } = await this.report();
+      finding = findings.find((each) => what.test(each.what) && each.remedy.includes(advice));
       return (finding !== undefined) === isPresent;
     };
     await this.cluster.wait(`${what}`, isDone).catch((error) => {
@@ -82,7 +83,8 @@ class Operator {
 
   /** Returns the printed command that begins with `start`. */
   async command(what, start, values = {}) {
-    const { remedy } = await this.finding(what);
+    // A member measures its prefixes only from time to time, so a part of the advice can come later.
+    const { remedy } = await this.#wait(what, true, start);
     const command = remedy
       .match(new RegExp(PRINTED_COMMAND, "g"))
       ?.find((each) => each.startsWith(start));
@@ -296,7 +298,16 @@ concurrentLongTest(
   "a timeline that is not current, and a cluster that awaits its restore",
   async () => {
     const archiveOf = ({ directory }) => `file://${directory}/archive`;
-    await using cluster = await start(1, (_, own) => [`--archive=${archiveOf(own)}`]);
+    const flagsOf = (own) => [
+      `--archive=${archiveOf(own)}`,
+      `--archive-key-file=${own.directory}/keys`,
+    ];
+    await using cluster = await start(1, (_, own) => {
+      writeFileSync(join(own.directory, "keys"), randomBytes(32).toString("base64"), {
+        mode: 0o600,
+      });
+      return flagsOf(own);
+    });
     const [member] = cluster.members;
     const [operator, URL] = [new Operator(cluster), archiveOf(cluster)];
     await operator.do("cairn ctl put key value; cairn ctl snapshot save backup.db");
@@ -306,10 +317,14 @@ concurrentLongTest(
     const peer = member.advertisedPeerUrl;
     await operator.do(`cairn util snapshot restore backup.db --data-dir ${member.dataDirectory} --name m1 \\
     --initial-cluster m1=${peer} --initial-advertise-peer-urls ${peer} --initial-cluster-token second`);
-    member.spawn([...cluster.flagsOf("existing"), `--archive=${URL}`]);
+    member.spawn([...cluster.flagsOf("existing"), ...flagsOf(cluster)]);
     await operator.finding(/not writing to the current timeline/);
     await cluster.settle();
-    await operator.fix(/not writing to the current timeline/, "cairn archive promote", { URL });
+    await operator.fix(/not writing to the current timeline/, "cairn archive promote", {
+      URL,
+      KEY_FILE: "keys",
+    });
+    operator.environment.ETCD_ARCHIVE_KEY_FILE = "keys";
     await operator.do(
       `cairn archive list ${URL}; cairn archive verify ${URL}; cairn archive test-restore ${URL}`,
     );
