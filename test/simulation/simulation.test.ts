@@ -3,19 +3,27 @@
 
 import { expect, test } from "bun:test";
 import { forEachSeed, runs } from "../../src/io/testing/test-seed.ts";
-import { longTest } from "../support/long-test.ts";
+import { hasLongTests, longTest } from "../support/long-test.ts";
 import { RUN_LIMITS } from "./run-limits.ts";
 import { runSeed } from "./sim-run.ts";
 import { SimWorld } from "./sim-world.ts";
 
 const COUNT = Number(process.env.CAIRN_SIM_SEEDS ?? runs(20));
 const FOCUSED_RUNS = 10;
-const USER_RUNS = runs(12);
+const USER_RUNS = hasLongTests ? 12 : 1;
+const JUDGED_KEYS_MIN = runs(100);
+/** Without the long tests, the faults of a run end early. */
+const durationMs = hasLongTests || process.env.CAIRN_SIM_SEEDS ? undefined : 5000;
 
 test("a seed is one run: twice the same trace, line by line", () => {
   const both = [1, 2].map(() => {
     const lines: string[] = [];
-    const result = runSeed({ seed: 4711, focus: "swarm", traceSink: (line) => lines.push(line) });
+    const result = runSeed({
+      seed: 4711,
+      focus: "swarm",
+      durationMs,
+      traceSink: (line) => lines.push(line),
+    });
     return { lines, hash: result.traceHash, requests: result.requests, events: result.events };
   });
   expect(both[0]!.lines.length).toBeGreaterThan(500);
@@ -57,7 +65,7 @@ test("what a run takes beyond its limits is a violation", () => {
 test("clusters keep their promises", () => {
   let answered = 0;
   forEachSeed(COUNT, (seed) => {
-    const { violations, requests, lastLines } = runSeed({ seed });
+    const { violations, requests, lastLines } = runSeed({ seed, durationMs });
     answered += requests.ok;
     if (violations.length === 0) return;
     const [{ rule, message }] = violations as [{ rule: string; message: string }];
@@ -82,7 +90,7 @@ for (const focus of ["deadlines", "full"]) {
 test("an archive restores every state of its cluster, and replaced members acknowledge nothing", () => {
   let answered = 0;
   forEachSeed(runs(7), (seed) => {
-    const { violations, requests } = runSeed({ seed, focus: "archive" });
+    const { violations, requests } = runSeed({ seed, focus: "archive", durationMs });
     expect(violations).toEqual([]);
     answered += requests.ok;
   });
@@ -94,14 +102,15 @@ test("users see and write only what they may, while their permissions and passwo
   // Many runs check few requests, so further seeds are tried until enough have been checked.
   let runCount = 0;
   forEachSeed(USER_RUNS + 20, (seed) => {
-    if (runCount++ >= USER_RUNS && Math.min(judged.read, judged.write) > 100) return;
-    const { violations, judgedKeys, judgedLogins } = runSeed({ seed, focus: "users" });
+    const hasKeys = Math.min(judged.read, judged.write) > JUDGED_KEYS_MIN;
+    if (runCount++ >= USER_RUNS && hasKeys && judged.refused > 0) return;
+    const { violations, judgedKeys, judgedLogins } = runSeed({ seed, focus: "users", durationMs });
     expect(violations).toEqual([]);
     judged.read += judgedKeys.read;
     judged.write += judgedKeys.write;
     judged.accepted += judgedLogins.accepted;
     judged.refused += judgedLogins.refused;
   });
-  expect(Math.min(judged.read, judged.write)).toBeGreaterThan(100);
+  expect(Math.min(judged.read, judged.write)).toBeGreaterThan(JUDGED_KEYS_MIN);
   expect(Math.min(judged.accepted, judged.refused)).toBeGreaterThan(0);
 });

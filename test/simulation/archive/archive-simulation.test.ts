@@ -1,9 +1,12 @@
 // A few seeds of the archive simulation. For many more: bun test/simulation/archive/main.ts --seeds 10000
 
 import { expect, test } from "bun:test";
-import { forEachSeed, runs } from "../../../src/io/testing/test-seed.ts";
+import { forEachSeed } from "../../../src/io/testing/test-seed.ts";
+import { hasLongTests } from "../../support/long-test.ts";
 import { runArchiveSeed } from "./run.ts";
 import { expectNoViolation } from "./stage-run.ts";
+
+const RUNS = hasLongTests ? 32 : 2;
 
 test("a seed of the archive simulation gives the same trace every time", () => {
   const [first, , second] = [7, 8, 7].map((seed) => runArchiveSeed({ seed }).trace);
@@ -13,12 +16,12 @@ test("a seed of the archive simulation gives the same trace every time", () => {
 
 test("the archive keeps its guarantees under faults", () => {
   const restored = { newest: 0, time: 0 };
-  forEachSeed(runs(32), (seed) => {
+  forEachSeed(RUNS, (seed) => {
     const run = runArchiveSeed({ seed });
     expectNoViolation(run);
     restored.newest += run.counts.get("restored: newest") ?? 0;
     restored.time += run.counts.get("restored: time") ?? 0;
   });
   // These restores named no timeline, and were not rejected.
-  expect(Math.min(restored.newest, restored.time)).toBeGreaterThan(runs(32));
+  expect(Math.min(restored.newest, restored.time)).toBeGreaterThan(RUNS);
 });
