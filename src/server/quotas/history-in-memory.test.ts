@@ -56,6 +56,16 @@ test("a short history is kept if something else holds the memory", () => {
   expect([errorOf(world, world.put("key")), reclaimer.compactionCount]).toEqual([errMemoryFull, 0]);
 });
 
+test("a write waits out a short spike of garbage", () => {
+  const { world, memory } = start();
+  memory.otherBytes = 115 * MIB;
+  world.run(3000);
+  const call = world.put("key");
+  world.run(200);
+  memory.otherBytes = 0;
+  expect(errorOf(world, call)).toBeNull();
+});
+
 test("compactions stop after one that did not help", () => {
   const { world, memory, reclaimer } = start();
   memory.otherBytes = 0;

@@ -32,6 +32,8 @@ interface Attempt {
 export class HistoryInMemory {
   readonly #parts: HistoryInMemoryParts;
   #attempt: Attempt | null = null;
+  /** Time at which a write first met the current shortage, or Infinity. */
+  #shortSinceMs = Number.POSITIVE_INFINITY;
 
   constructor(parts: HistoryInMemoryParts) {
     this.#parts = parts;
@@ -39,6 +41,7 @@ export class HistoryInMemory {
 
   isExceeded(): boolean {
     const { memory, clock } = this.#parts;
+    if (!memory.isShort()) this.#shortSinceMs = Number.POSITIVE_INFINITY;
     const attempt = this.#attempt;
     const isFinished = attempt !== null && Number.isFinite(attempt.judgedMs);
     if (!memory.mayBeNearLimit()) {
@@ -60,11 +63,14 @@ export class HistoryInMemory {
     return hasHelped || bytes >= memory.limitBytes * DOMINANT_FRACTION;
   }
 
-  /** Returns whether memory is short, and a compaction is about to free some. */
+  /** Returns whether memory is short, and a compaction or a garbage collection may be about to free some. */
   isReliefExpected(): boolean {
     const { memory, clock } = this.#parts;
     if (!memory.isShort()) return false;
-    return this.isExceeded() || clock.monotonicMs() < (this.#attempt?.judgedMs ?? 0);
+    const nowMs = clock.monotonicMs();
+    this.#shortSinceMs = Math.min(this.#shortSinceMs, nowMs);
+    const reliefMs = Math.max(this.#shortSinceMs + RELEASE_MS, this.#attempt?.judgedMs ?? 0);
+    return this.isExceeded() || nowMs < reliefMs;
   }
 
   /** Notes that a compaction is running, whichever member has requested it. */

@@ -41,6 +41,22 @@ test("bursts do not make the file take more and more of the disk", () => {
   expect(fileBytes(world)).toBeLessThan(0.5 * DISK_BYTES);
 });
 
+test("history does not fill the room that an overshoot has added to the file", () => {
+  const sizes = { fileBytes: 10, usedBytes: 5 };
+  const onDisk = new HistoryOnDisk({
+    account: {
+      freeDiskBytes: () => 90 - sizes.fileBytes,
+      isDiskCrowded: () => false,
+      usedBytes: () => sizes.usedBytes,
+      use: () => ({ historyBytes: sizes.usedBytes - 1 }),
+    },
+    database: { fileBytes: () => sizes.fileBytes, openReadTransactions: () => 1 },
+  });
+  expect(onDisk.isExceeded()).toBe(false);
+  Object.assign(sizes, { fileBytes: 70, usedBytes: 35 });
+  expect(onDisk.isExceeded()).toBe(true);
+});
+
 test("live data may go beyond that third, and its history still gives way", () => {
   const world = start();
   for (let i = 0; i < 30; i++) expect(errorOf(world, world.put(`live${i}`, VALUE))).toBeNull();

@@ -28,41 +28,51 @@ const DELAYING_FRACTION_MIN = 1 / 4;
 
 export class HistoryOnDisk {
   readonly #parts: HistoryOnDiskParts;
-  /** Size of the file when it last had a reason to grow, other than history. */
-  #acceptedBytes: number;
-  /** Size that the file may keep: its size at the start, within the limit or after a defragmentation. */
+  /** Part of the file that history may fill even beyond the limit, because history did not grow it beyond the limit. */
   #keptBytes: number;
+  /** True during a defragmentation, and after it until the next compaction. */
+  #isDefragmented = false;
 
   constructor(parts: HistoryOnDiskParts) {
     this.#parts = parts;
-    this.#acceptedBytes = parts.database.fileBytes();
-    this.#keptBytes = this.#acceptedBytes;
+    this.#keptBytes = parts.database.fileBytes();
   }
 
   isExceeded(): boolean {
     const { account, database } = this.#parts;
     const fileBytes = database.fileBytes();
-    const limitBytes = this.#limitBytes();
-    if (fileBytes <= limitBytes || database.openReadTransactions() > 0) this.accept();
+    if (fileBytes <= Math.max(this.#keptBytes, this.#limitBytes())) this.#keptBytes = fileBytes;
     const usedBytes = account.usedBytes();
-    // A large value needs adjacent free pages, so the file can also grow while many pages are free.
-    const hasGrown = fileBytes > this.#acceptedBytes;
-    if (!hasGrown && usedBytes < Math.max(limitBytes, fileBytes) * START_FRACTION) return false;
+    if (usedBytes < this.#ceilingBytes() * START_FRACTION) return false;
     if (account.use().historyBytes >= usedBytes * HISTORY_FRACTION_MIN) return !this.#isExcused();
-    this.accept();
+    // Live data has grown the file.
+    this.#keptBytes = fileBytes;
     return false;
   }
 
   /** Returns whether a write would grow the file beyond its limit, although a compaction is about to make room. */
   shouldDelay(bytes: number): boolean {
-    const { account, database } = this.#parts;
+    const { account } = this.#parts;
     const usedBytes = account.usedBytes();
     const pendingBytes = account.pendingBytes();
-    const roomBytes = Math.max(this.#limitBytes(), database.fileBytes()) * DELAY_FRACTION;
-    if (usedBytes + pendingBytes + bytes <= roomBytes) return false;
-    if (this.#isExcused() || account.use().historyBytes < usedBytes * DELAYING_FRACTION_MIN)
-      return false;
-    return pendingBytes > 0 || this.isExceeded();
+    if (usedBytes + pendingBytes + bytes <= this.#ceilingBytes() * DELAY_FRACTION) return false;
+    if (account.use().historyBytes < usedBytes * DELAYING_FRACTION_MIN) return false;
+    return !this.#isExcused() && (pendingBytes > 0 || this.isExceeded());
+  }
+
+  /** Returns to the disk what a burst, an open snapshot or scattered free pages have added to the file. */
+  returnExcess(): void {
+    const { account, database, defragmenter } = this.#parts;
+    const ceilingBytes = this.#ceilingBytes();
+    if (this.#isDefragmented || database.sizeBytes() <= ceilingBytes) return;
+    if (account.usedBytes() > ceilingBytes * START_FRACTION) return;
+    if (this.#isExcused() || database.openReadTransactions() > 0) return;
+    this.#isDefragmented = true;
+    defragmenter.run(() => {});
+  }
+
+  noteCompaction(): void {
+    this.#isDefragmented = false;
   }
 
   #limitBytes(): number {
@@ -70,31 +80,9 @@ export class HistoryOnDisk {
     return (database.fileBytes() + account.freeDiskBytes()) * DISK_FRACTION;
   }
 
-  /**
-   * Defragments a file that has grown beyond the limit, once its contents are well below it. History would otherwise
-   * fill the room that each burst or open snapshot has added, until the file took the whole disk.
-   */
-  returnExcess(): void {
-    const { account, database, defragmenter } = this.#parts;
-    const limitBytes = this.#limitBytes();
-    const fileBytes = database.fileBytes();
-    if (fileBytes <= this.#keptBytes) return;
-    if (database.sizeBytes() <= limitBytes) {
-      if (fileBytes <= limitBytes) this.#keptBytes = fileBytes;
-      return;
-    }
-    if (account.usedBytes() > limitBytes * START_FRACTION) return;
-    if (this.#isExcused() || database.openReadTransactions() > 0) return;
-    this.#keptBytes = Number.POSITIVE_INFINITY;
-    defragmenter.run(() => {
-      this.#keptBytes = database.fileBytes();
-      this.accept();
-    });
-  }
-
-  /** Accepts the current size of the file, so that only further growth causes a compaction. */
-  accept(): void {
-    this.#acceptedBytes = this.#parts.database.fileBytes();
+  /** Returns the size up to which history may fill the database. */
+  #ceilingBytes(): number {
+    return Math.max(this.#limitBytes(), this.#keptBytes);
   }
 
   #isExcused(): boolean {

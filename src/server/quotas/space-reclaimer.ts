@@ -175,7 +175,7 @@ export class SpaceReclaimer {
     if (isCompacting) inMemory.noteRunning();
     else if (this.#wasCompacting) {
       inMemory.noteFinished();
-      onDisk.accept();
+      onDisk.noteCompaction();
     }
     this.#wasCompacting = isCompacting;
   }
