@@ -2,7 +2,7 @@
 
 import { describe, expect, test } from "bun:test";
 import { TestCluster } from "./testing/test-cluster.ts";
-import { configurationOf, TestMember } from "./testing/test-member.ts";
+import { configurationOf, entriesOf, TestMember } from "./testing/test-member.ts";
 import {
   append,
   heartbeat,
@@ -61,6 +61,21 @@ describe("pre-vote", () => {
     cluster.tickAll(40);
     expect(cluster.leaders().length).toBe(1);
     expect(cluster.at(1).status.term).toBeGreaterThanOrEqual(term);
+  });
+
+  test("the campaigns of a member with a stale log do not postpone those of the others", () => {
+    const one = new TestMember({ id: 1 });
+    one.raft.step(append({ from: 3, term: 1, entries: entriesOf([1]) }));
+    one.tick(10);
+    const preVotes = [];
+    one.settle();
+    for (let term = 2; term < 8; term++) {
+      one.raft.step(vote({ from: 2, term }));
+      one.tick(6);
+      preVotes.push(...ofKind(one.settle(), "pre-vote"));
+    }
+    expect(one.status.vote).toBe(0n);
+    expect(preVotes.length).toBeGreaterThan(0);
   });
 
   test("a pre-candidate is elected as soon as the others count an election timeout, too", () => {

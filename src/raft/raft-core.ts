@@ -271,10 +271,15 @@ export class RaftCore {
     switch (message.kind) {
       case "pre-vote":
         return !this.isBoundToLeader();
-      case "vote":
+      case "vote": {
         if (!message.transfer && this.isBoundToLeader()) return false;
+        // Only a granted vote restarts the timeout (figure 3.1). Otherwise a member with a stale
+        // log and a shorter timeout would keep all the others from campaigning.
+        const elapsedTicks = this.role.kind === "leader" ? 0 : this.electionElapsedTicks;
         this.becomeFollower(message.term, 0n);
+        this.electionElapsedTicks = elapsedTicks;
         return true;
+      }
       case "pre-vote-response":
         // A grant carries the term of the possible election, in which nobody is yet.
         if (!message.granted) this.becomeFollower(message.term, 0n);
