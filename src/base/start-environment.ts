@@ -9,9 +9,9 @@ export const START_ENVIRONMENT: Readonly<Record<string, string>> = {
   MIMALLOC_PURGE_DELAY: "5000",
   /**
    * Milliseconds between searches for free pages in partly used memory. The serving thread does
-   * this work.
+   * this work. A member that is near its memory limit holds writes back until it has happened.
    */
-  MIMALLOC_PURGE_HOLES_MIN_INTERVAL: "5000",
+  MIMALLOC_PURGE_HOLES_MIN_INTERVAL: "1000",
   /**
    * Weight of a function call in the optimising compiler's counter, which compiles a function at
    * 64,000; the default is 15. A loop iteration still counts 1, so loops over many keys are

@@ -14,8 +14,7 @@ const SMALL_QUOTA_BYTES = 1 << 20;
 const VALUE_BYTES = { quota: 12_000, disk: 250_000 };
 const WRITE_MS_MAX = 5000;
 const RESUME_MS_MAX = 10_000;
-/** No write waits for the disk of a follower, so the load must not fill a disk within the time of one compaction. */
-const DISK_PAUSE_MS = 100;
+const RECORD_MS_MAX = 200_000;
 const RETRY_MS = 200;
 /** Share of the possible runs that also take the longer checks. */
 const LONG_CHECK_SHARE = 0.4;
@@ -43,6 +42,7 @@ export class SpaceCheck {
     const diskBytes = Math.min(...this.#voters.map(({ disk }) => disk.sizeBytes));
     const isLong = this.#random.chance(LONG_CHECK_SHARE);
     if (quotaBytes < SMALL_QUOTA_BYTES) {
+      this.#awaitRecords();
       this.#deleteAndResume();
       this.#overwrite("k00", quotaBytes, VALUE_BYTES.quota);
       if (isLong) this.#fill(quotaBytes);
@@ -58,7 +58,6 @@ export class SpaceCheck {
     for (let at = 0; at < totalBytes / valueBytes + voters.length && !this.#isBroken(); at++) {
       const error = this.#put(voters[at % voters.length]!, key, valueBytes);
       if (error !== null) this.#report("overwrite-failed", error.message);
-      if (valueBytes === VALUE_BYTES.disk) this.#world.runUntil(this.#world.nowMs + DISK_PAUSE_MS);
     }
   }
 
@@ -92,6 +91,20 @@ export class SpaceCheck {
     const isPlain = valueBytes === VALUE_BYTES.disk || this.#random.chance(0.5);
     const request = { kind: "put", key, value, lease: 0n, isPlain } as const;
     return this.#service.attempt(member, request, WRITE_MS_MAX);
+  }
+
+  /** Idempotency records that take half of a quota cannot give way, so writes may fail until they expire. */
+  #awaitRecords(): void {
+    const world = this.#world;
+    const untilMs = world.nowMs + RECORD_MS_MAX;
+    const isCrowded = ({ member }: SimMember): boolean =>
+      !member!.state.idempotency.isEmpty() &&
+      member!.parts.account.use().otherBytes > limitsOf(member!).quotaBytes / 2;
+    while (this.#voters.some(isCrowded) && !this.#isBroken()) {
+      if (world.nowMs > untilMs) this.#report("no-resume", "idempotency records never expire");
+      this.#put(this.#voters[0]!, "k00", VALUE_BYTES.quota);
+      world.runUntil(world.nowMs + 1000);
+    }
   }
 
   #isBroken(): boolean {

@@ -66,6 +66,18 @@ test("a write waits out a short spike of garbage", () => {
   expect(errorOf(world, call)).toBeNull();
 });
 
+test("a write is not rejected for a shortage that ends while it is being admitted", () => {
+  const { world, memory } = start();
+  const guard = world.member.parts.memory;
+  const refuse = guard.refuse.bind(guard);
+  guard.refuse = () => {
+    guard.refuse = refuse;
+    return errMemoryFull;
+  };
+  memory.otherBytes = 0;
+  expect(errorOf(world, world.put("key"))).toBeNull();
+});
+
 test("compactions stop after one that did not help", () => {
   const { world, memory, reclaimer } = start();
   memory.otherBytes = 0;

@@ -15,8 +15,11 @@ const NEGLIGIBLE_FRACTION = 1 / 64;
 const NOTABLE_FRACTION = 1 / 16;
 /** From this fraction on, history is compacted even if the previous compaction did not help. */
 const DOMINANT_FRACTION = 1 / 4;
-/** Time that the memory of compacted history may take to return to the system. */
-const RELEASE_MS = 2500;
+/**
+ * Time that the memory of compacted history may take to return to the system. The allocator needs up to three of its
+ * searches for free pages (`base/start-environment.ts`).
+ */
+const RELEASE_MS = 3500;
 
 /** A compaction that began while history held scarce memory. */
 interface Attempt {
@@ -61,6 +64,10 @@ export class HistoryInMemory {
     const freedBytes = attempt.historyBytes - bytes;
     const hasHelped = attempt.excessBytes - memory.excessBytes() >= freedBytes / 4;
     return hasHelped || bytes >= memory.limitBytes * DOMINANT_FRACTION;
+  }
+
+  isShort(): boolean {
+    return this.#parts.memory.isShort();
   }
 
   /** Returns whether memory is short, and a compaction or a garbage collection may be about to free some. */

@@ -113,13 +113,15 @@ export class SpaceReclaimer {
   }
 
   /** Returns whether a write of this size should wait, because room may be made for it. */
-  canRelieve(limit: Limit, bytes: number): boolean {
+  canRelieve(limit: Limit | "stored values", bytes: number): boolean {
     const { account, inMemory } = this.#parts;
     if (this.#isStopped) return false;
     // Free pages can be returned to the disk even without --compact-when-full.
     if (limit === "disk") return true;
     if (!this.#compacts()) return false;
-    return limit === "quota" ? bytes < account.limits.quotaBytes : inMemory.isReliefExpected();
+    if (limit === "quota") return bytes < account.limits.quotaBytes;
+    // The guard measures again at each call, so the shortage that this write met may be over.
+    return inMemory.isReliefExpected() || (limit === "memory" && !inMemory.isShort());
   }
 
   /**

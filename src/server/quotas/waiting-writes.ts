@@ -17,6 +17,7 @@ import { keptMessage, messageBytes } from "../requests/kept-message.ts";
 interface WaitingWritesParts {
   readonly clock: Clock;
   readonly memory: Pick<MemoryGuard, "shares">;
+  readonly recordExpiry: { noteRejection(): void };
   readonly timeoutMs: number;
 }
 
@@ -104,6 +105,8 @@ export class WaitingWrites {
         continue;
       }
       this.#memoryBytes -= write.memoryBytes;
+      if (outcome === errNoSpace || outcome === errDiskFull)
+        this.#parts.recordExpiry.noteRejection();
       if (outcome === "retry") write.retry();
       else write.call.fail(outcome);
     }

@@ -32,6 +32,7 @@ export interface WriteAdmissionParts extends RewrittenState {
   readonly account: SpaceAccount;
   readonly alarm: SpaceAlarm;
   readonly reclaimer: Pick<SpaceReclaimer, "awaitsDisk" | "canRelieve" | "wake">;
+  readonly recordExpiry: { noteRejection(): void };
   readonly waiting: WaitingWrites;
   readonly prefixQuotas: PrefixQuotaGuard;
   readonly memory: Pick<MemoryGuard, "refuse" | "refuseStored">;
@@ -55,7 +56,7 @@ export interface KeyDemands {
 }
 
 interface Shortage {
-  readonly limit: "quota" | "disk" | "memory";
+  readonly limit: "quota" | "disk" | "memory" | "stored values";
   readonly error: EtcdError;
 }
 
@@ -147,12 +148,13 @@ export class WriteAdmission {
     const awaitsDisarm = account.limits.compactsWhenFull && alarm.isActive();
     if (awaitsDisarm || !account.fitsQuota(bytes)) return QUOTA_EXCEEDED;
     if (reclaimer.awaitsDisk(call, bytes)) return DISK_FULL;
-    const pendingBytes = account.pendingRewriteBytes;
-    const error =
-      memory.refuse(call, bytes - rewrittenBytes) ??
-      (rewrittenBytes > 0 ? memory.refuseStored(pendingBytes + rewrittenBytes) : null);
+    const error = memory.refuse(call, bytes - rewrittenBytes);
     if (error !== null) return { limit: "memory", error };
-    return rewrittenBytes > 0 && !account.fitsQuota(pendingBytes + bytes) ? QUOTA_RESERVED : null;
+    if (rewrittenBytes === 0) return null;
+    const pendingBytes = account.pendingRewriteBytes;
+    const storeError = memory.refuseStored(pendingBytes + rewrittenBytes);
+    if (storeError !== null) return { limit: "stored values", error: storeError };
+    return account.fitsQuota(pendingBytes + bytes) ? null : QUOTA_RESERVED;
   }
 
   #holdOrFail<Request extends object>(
@@ -162,10 +164,13 @@ export class WriteAdmission {
     request: Request,
     call: UnaryCall<never>,
   ): void {
-    const { account, alarm, reclaimer, waiting, serving } = this.#parts;
+    const { account, alarm, reclaimer, recordExpiry, waiting, serving } = this.#parts;
     if (!reclaimer.canRelieve(shortage.limit, bytes)) {
       // With --compact-when-full, the reclaimer decides when to raise the alarm.
-      if (shortage === QUOTA_EXCEEDED && !account.limits.compactsWhenFull) alarm.raise();
+      if (shortage === QUOTA_EXCEEDED && !account.limits.compactsWhenFull) {
+        alarm.raise();
+        recordExpiry.noteRejection();
+      }
       call.fail(shortage.error);
       return;
     }

@@ -5,6 +5,7 @@ import { HistoryInMemory } from "../quotas/history-in-memory.ts";
 import { HistoryOnDisk } from "../quotas/history-on-disk.ts";
 import { MemberPrefixQuotas } from "../quotas/member-prefix-quotas.ts";
 import { PrefixQuotaGuard } from "../quotas/prefix-quota-guard.ts";
+import { RecordExpiry } from "../quotas/record-expiry.ts";
 import { SpaceAccount } from "../quotas/space-account.ts";
 import { SpaceAlarm } from "../quotas/space-alarm.ts";
 import { SpaceReclaimer } from "../quotas/space-reclaimer.ts";
@@ -60,7 +61,10 @@ export function buildSpace(
   });
   parts.add(account);
   const alarm = new SpaceAlarm({ database, limits, alarms, proposer, logger, memberId });
-  const waiting = new WaitingWrites({ clock, memory, timeoutMs: requestTimeoutMs(options) });
+  const recordExpiry = new RecordExpiry({ records: core.state.idempotency, proposer, clock });
+  parts.add(recordExpiry);
+  const timeoutMs = requestTimeoutMs(options);
+  const waiting = new WaitingWrites({ clock, memory, recordExpiry, timeoutMs });
   const lacksMemory = (): boolean => isInMemory && memory.isShort();
   const reclaimer = new SpaceReclaimer({
     store,
@@ -97,6 +101,7 @@ export function buildSpace(
     account,
     alarm,
     reclaimer,
+    recordExpiry,
     waiting,
     prefixQuotas,
     memory,

@@ -105,6 +105,9 @@ export class Member {
     const { options, parts } = this;
     const { storage } = parts.state;
     this.#guardAgainstCorruption();
+    // The stored limits also apply to requests that arrive before the member takes part in the cluster.
+    parts.prefixQuotas.onApplied();
+    parts.settings.onApplied();
     // The first start writes the members as committed entries into the log, so they must be durable
     // before they are used.
     storage.wal.flush(() => {
@@ -231,12 +234,9 @@ export class Member {
 
   #takePart(ready: () => void): void {
     const { clock, logger, name, clientUrls } = this.options;
-    const { list, proposer, prefixQuotas, settings } = this.parts;
+    const { list, proposer } = this.parts;
     const { memberId, clusterId } = this;
     this.#takesPart = true;
-    // Both are followed from the stored state on.
-    prefixQuotas.onApplied();
-    settings.onApplied();
     list.start();
     this.#campaignAlone();
     this.#advanceElection();

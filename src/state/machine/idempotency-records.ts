@@ -105,6 +105,10 @@ export class IdempotencyRecords {
     this.#database.put("meta", PREFIX, encodeCbor([ticks, term, second]));
   }
 
+  isEmpty(): boolean {
+    return this.#firstRow() === null;
+  }
+
   /** Copies all rows to a database that has none. */
   copyTo(target: Database): void {
     this.#forEach((key, value) => target.put("meta", key.slice(), value.slice()));

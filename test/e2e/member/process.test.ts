@@ -120,7 +120,7 @@ describe.skipIf(!cairnExists())("the server process", () => {
         const { pid } = await start({ environment: given });
         const environment = readFileSync(`/proc/${pid}/environ`, "latin1").split("\0");
         expect(environment).toContain(`${variable}=${used}`);
-        expect(environment).toContain("MIMALLOC_PURGE_HOLES_MIN_INTERVAL=5000");
+        expect(environment).toContain("MIMALLOC_PURGE_HOLES_MIN_INTERVAL=1000");
         expect(environment).toContain("BUN_JSC_ftlTierUpCounterIncrementForReturn=5");
       }
     },

@@ -1,0 +1,28 @@
+import { expect, test } from "bun:test";
+import { decodePutRequest, encoded, encodePutRequest, errNoSpace } from "../../api/index.ts";
+import { utf8 } from "../../base/bytes.ts";
+import { MemberWorld } from "../testing/member-world.ts";
+import { newTestCall } from "../testing/test-call.ts";
+import { errorOf } from "./testing/writes.ts";
+
+test("a store that is full of idempotency records accepts writes again once they have expired", () => {
+  const world = new MemberWorld({ quotaBytes: 100_000, compactsWhenFull: true }).start();
+  const request = encoded(encodePutRequest, { key: utf8("key") });
+  let count = 0;
+  const put = () => {
+    const call = newTestCall({ idempotencyKey: `write ${count++}` });
+    world.member.services.kv.put(decodePutRequest(request), call);
+    return call;
+  };
+  let error = null;
+  while (error === null) error = errorOf(world, Array.from({ length: 50 }, put).at(-1));
+  expect(error).toBe(errNoSpace);
+  world.run(60_000);
+  expect(errorOf(world, put())).toBe(errNoSpace);
+  world.run(110_000);
+  expect(world.member.state.idempotency.isEmpty()).toBe(true);
+  const index = world.member.node.lastIndex();
+  world.run(10_000);
+  expect(world.member.node.lastIndex()).toBe(index);
+  expect(errorOf(world, put())).toBeNull();
+});
