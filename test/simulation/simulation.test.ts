@@ -15,7 +15,7 @@ const JUDGED_KEYS_MIN = runs(100);
 /** Without the long tests, the faults of a run end early. */
 const durationMs = hasLongTests || process.env.CAIRN_SIM_SEEDS ? undefined : 5000;
 
-test("a seed is one run: twice the same trace, line by line", () => {
+longTest("a seed is one run: twice the same trace, line by line", () => {
   const both = [1, 2].map(() => {
     const lines: string[] = [];
     const result = runSeed({

@@ -1,4 +1,5 @@
 import { expect, test } from "bun:test";
+import { longTest } from "../../../test/support/long-test.ts";
 import {
   errNotSupportedForLearner,
   errTooManyLearners,
@@ -55,7 +56,7 @@ test("who was removed may be asked for the members, and does not answer", async 
   expect(code).toBe(0);
 });
 
-test("a member that does not answer is removed before the new one is added", async () => {
+longTest("a member that does not answer is removed before the new one is added", async () => {
   const dead = await FakeMember.start(() => {});
   await dead.stop();
   const old = { ...member(OLD, "http://old:2380"), clientURLs: [`http://${dead.endpoint}`] };

@@ -8,7 +8,7 @@ import { join } from "node:path";
 import { cairnCommand } from "../../support/cairn-command.ts";
 import { freePort } from "../../support/cluster/ports.ts";
 import { WAIT_MS } from "../../support/limits.ts";
-import { concurrentLongTest } from "../../support/long-test.ts";
+import { concurrentLongTest, hasLongTests } from "../../support/long-test.ts";
 import { MemberProcess } from "../../support/member-process.ts";
 import { runProgram } from "../../support/run-program.ts";
 import { newDirectory, removeServerDirectories } from "../../support/server-process.ts";
@@ -113,7 +113,7 @@ test.concurrent("a snapshot is saved, restored and served", async () => {
   expect(await restored.get("saved")).toBe("saved");
 });
 
-test.concurrent("the log is created in an empty directory that already exists", async () => {
+concurrentLongTest("the log is created in an empty directory that already exists", async () => {
   const flags = [`--wal-dir=${newDirectory()}`];
   const member = await startMember(newDirectory(), flags);
   await member.serves();
@@ -123,7 +123,7 @@ test.concurrent("the log is created in an empty directory that already exists", 
 // Wine 10 cannot rename over an open file, although Windows can.
 const isWine = EMULATED?.[0]?.includes("wine") ?? false;
 
-test.concurrent.skipIf(isWine)(
+test.concurrent.skipIf(isWine || !hasLongTests)(
   "a defragmentation replaces the database file while it holds the lock",
   async () => {
     const data = newDirectory();

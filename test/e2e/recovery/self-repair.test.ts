@@ -23,7 +23,7 @@ import type { ClusterMember } from "../../support/cluster/cluster-member.ts";
 import { ClusterProcesses } from "../../support/cluster/cluster-processes.ts";
 import { freePort } from "../../support/cluster/ports.ts";
 import { TEST_MS } from "../../support/limits.ts";
-import { describeLong } from "../../support/long-test.ts";
+import { concurrentLongTest, describeLong } from "../../support/long-test.ts";
 import { serverCommand } from "../../support/reference-etcd.ts";
 import { runProgram } from "../../support/run-program.ts";
 import { newDirectory, removeServerDirectories } from "../../support/server-process.ts";
@@ -107,7 +107,7 @@ async function follower(cluster: ClusterProcesses): Promise<ClusterMember> {
   return cluster.othersOf(await cluster.waitForLeader())[0]!;
 }
 
-test.concurrent(
+concurrentLongTest(
   "a member with a flipped bit is repaired after the scrub has found it, while writes continue",
   async () => {
     await using cluster = await start(3, [FAST_SCRUB]);

@@ -2,13 +2,13 @@
 
 import { expect, test } from "bun:test";
 import { forEachSeed } from "../../../src/io/testing/test-seed.ts";
-import { hasLongTests } from "../../support/long-test.ts";
+import { hasLongTests, longTest } from "../../support/long-test.ts";
 import { runArchiveSeed } from "./run.ts";
 import { expectNoViolation } from "./stage-run.ts";
 
 const RUNS = hasLongTests ? 32 : 2;
 
-test("a seed of the archive simulation gives the same trace every time", () => {
+longTest("a seed of the archive simulation gives the same trace every time", () => {
   const [first, , second] = [7, 8, 7].map((seed) => runArchiveSeed({ seed }).trace);
   expect(first!.lineCount).toBeGreaterThan(100);
   expect(second!.hash()).toBe(first!.hash());

@@ -2,10 +2,11 @@
 
 import { expect, test } from "bun:test";
 import { forEachSeed, runs, testSeed } from "../../../src/io/testing/test-seed.ts";
+import { longTest } from "../../support/long-test.ts";
 import { expectNoViolation } from "../archive/stage-run.ts";
 import { runManagedSeed } from "./run.ts";
 
-test("a seed of the self-managed simulation gives the same trace every time", () => {
+longTest("a seed of the self-managed simulation gives the same trace every time", () => {
   const [first, second] = [7, 7].map((seed) => runManagedSeed({ seed }).trace);
   expect(first!.lineCount).toBeGreaterThan(100);
   expect(second!.hash()).toBe(first!.hash());
