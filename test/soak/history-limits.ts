@@ -8,7 +8,10 @@
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { mkdirSync, statSync } from "node:fs";
+import { connect } from "node:http2";
 import { parseArgs } from "node:util";
+import { encodeTxnRequest } from "../../src/api/index.ts";
+import { call, message } from "../bench/stalls/grpc-call.ts";
 import { cairnCommand } from "../support/cairn-command.ts";
 import { ClusterProcesses } from "../support/cluster/cluster-processes.ts";
 
@@ -16,7 +19,7 @@ const MIB = 2 ** 20;
 const WRITERS = 8;
 const PUTS_PER_TXN = 125;
 const LARGE_VALUE = new Uint8Array(400_000).fill(120);
-const SMALL_VALUE = "v".repeat(256);
+const SMALL_VALUE = Buffer.alloc(256, "v");
 const LIMITS = {
   quota: { mib: 8, flagsOf: (mib) => [`--quota-backend-bytes=${mib * MIB}`] },
   disk: { mib: 64, flagsOf: () => [] },
@@ -36,18 +39,20 @@ const { values: options } = parseArgs({
 
 const smallPuts = (group) =>
   Array.from({ length: PUTS_PER_TXN }, (_, i) => ({
-    request_put: { key: btoa(`small/${group}/${i}`), value: btoa(SMALL_VALUE) },
+    request_put: { key: Buffer.from(`small/${group}/${i}`), value: SMALL_VALUE },
   }));
-const SMALL_TXNS = Array.from({ length: 8 }, (_, i) => JSON.stringify({ success: smallPuts(i) }));
+const SMALL_TXNS = Array.from({ length: 8 }, (_, i) =>
+  message(encodeTxnRequest, { success: smallPuts(i) }),
+);
 
 function writeOf(values, number) {
   if (values === "small" || (values === "mixed" && number % 10 !== 0)) {
-    const body = SMALL_TXNS[number % SMALL_TXNS.length];
-    return { path: "/v3/kv/txn", method: "POST", body, bytes: PUTS_PER_TXN * SMALL_VALUE.length };
+    const txn = SMALL_TXNS[number % SMALL_TXNS.length];
+    return { txn, bytes: PUTS_PER_TXN * SMALL_VALUE.length };
   }
   const bytes = values === "large" ? LARGE_VALUE.length : (number * 7919) % LARGE_VALUE.length;
   const body = LARGE_VALUE.subarray(0, bytes);
-  return { path: `/kv/large${number % 3}`, method: "PUT", body, bytes };
+  return { path: `/kv/large${number % 3}`, body, bytes };
 }
 
 const urlOf = (member) => `http://127.0.0.1:${member.place.clientPort}`;
@@ -55,16 +60,22 @@ const urlOf = (member) => `http://127.0.0.1:${member.place.clientPort}`;
 async function overwrite(member, values, totalBytes) {
   let count = 0;
   let sentBytes = 0;
+  const session = connect(urlOf(member)).on("error", () => {});
+  const errorOf = async ({ txn, path, body }) => {
+    if (txn !== undefined) return (await call(session, "KV/Txn", txn)).error;
+    const response = await fetch(urlOf(member) + path, { method: "PUT", body });
+    const text = await response.text();
+    return response.ok ? null : text;
+  };
   const writer = async () => {
     while (sentBytes < totalBytes) {
-      const { path, method, body, bytes } = writeOf(values, count++);
-      sentBytes += bytes;
-      const response = await fetch(urlOf(member) + path, { method, body });
-      const text = await response.text();
-      assert(response.ok, `write ${count} was rejected after ${sentBytes} bytes: ${text}`);
+      const write = writeOf(values, count++);
+      sentBytes += write.bytes;
+      const error = await errorOf(write);
+      assert(error === null, `write ${count} was rejected after ${sentBytes} bytes: ${error}`);
     }
   };
-  await Promise.all(Array.from({ length: WRITERS }, writer));
+  await Promise.all(Array.from({ length: WRITERS }, writer)).finally(() => session.destroy());
 }
 
 async function compactionsOf(member) {
