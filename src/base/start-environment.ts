@@ -38,6 +38,12 @@ export const START_ENVIRONMENT: Readonly<Record<string, string>> = {
    */
   BUN_GC_TIMER_INTERVAL: "10000",
   /**
+   * Seconds with little growth of the heap after which the runtime starts a full collection, and
+   * discards code that has not run lately. With the default of 10, it takes a member with a light load
+   * for idle, and pauses it about once a minute.
+   */
+  BUN_IDLE_GC_SECONDS: "300",
+  /**
    * Threads for blocking work: file syncs, DNS lookups, password hashes. The default is one for
    * each core, so two slow lookups could delay writes to the log. A thread starts only when it is
    * needed.

@@ -20,6 +20,12 @@ export const LOG_RETENTION: LogRetentionLimits = {
   bytesMax: 256 * 1024 * 1024,
 };
 
+/**
+ * Number of the entries for returning members that stay in memory if the others can be read from disk. Entries that live
+ * for longer than a few seconds need a full garbage collection, which pauses the member.
+ */
+export const LOADED_CATCHUP_ENTRIES = 32;
+
 export interface LogInMemory {
   /** Oldest entry in memory. */
   readonly firstIndex: number;

@@ -138,11 +138,12 @@ export class RaftNode implements NodeView {
 
   /**
    * Drops entries from memory that the database holds durably and nobody will soon need. Readers of
-   * the log need the entries after `neededAfter`.
+   * the log need the entries after `neededAfter`, and a member that returns may need those after `wantedAfter`.
    */
   compact(
     durable: { readonly index: number; readonly term: number },
     neededAfter: number,
+    wantedAfter: number,
     limits: LogRetentionLimits,
   ): void {
     const { raft, storage } = this;
@@ -158,7 +159,8 @@ export class RaftNode implements NodeView {
       bytes: storage.bytes,
       bytesOf: (index: number) => storage.bytesOf(index),
     };
-    storage.dropFromMemory(compactTo(log, limits), Math.min(neededAfter, ...log.activeMatches));
+    const firstNeededAfter = Math.min(neededAfter, ...log.activeMatches);
+    storage.dropFromMemory(compactTo(log, limits), firstNeededAfter, wantedAfter);
   }
 
   /**

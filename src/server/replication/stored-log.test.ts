@@ -50,6 +50,18 @@ test("entries that a follower needs leave the memory, and are read in the backgr
   expect([log.firstIndex(), log.neededAfter()]).toEqual([91, Number.POSITIVE_INFINITY]);
 });
 
+test("entries for a member that may return are read from disk, but do not keep its files", () => {
+  const { clock, log, entries } = withSlowFollower();
+  log.dropFromMemory(95, Number.POSITIVE_INFINITY, 50);
+  expect([log.firstIndex(), log.firstLoadedIndex()]).toEqual([51, 96]);
+  expect(log.neededAfter()).toBe(Number.POSITIVE_INFINITY);
+  log.entries(51, 101, 1e6);
+  clock.advance(10);
+  expect(log.entries(51, 101, 1e6)).toEqual(entries.slice(50, 95));
+  log.dropFromMemory(95, 70, 60);
+  expect([log.firstIndex(), log.neededAfter()]).toEqual([61, 70]);
+});
+
 test("entries that cannot be read are given up, so that the follower gets a snapshot", () => {
   const { clock, disk, log } = withSlowFollower();
   for (const name of disk.list(DIRECTORY)) disk.remove(`${DIRECTORY}/${name}`);

@@ -1,8 +1,8 @@
 /**
  * The log as raft sees it. The newest entries are in memory. Older committed ones that are still
  * needed, but do not fit, are unloaded: they stay in the write-ahead log and are read on demand.
- * That happens at a start with many unapplied entries, and on a leader with a slow follower, which
- * would otherwise need one snapshot after the other.
+ * That happens at a start with many unapplied entries, on a leader with a slow follower, which
+ * would otherwise need one snapshot after the other, and to the entries for members that may return.
  */
 import { assert } from "../../base/assert.ts";
 import { runSteps, type Steps } from "../../base/budget.ts";
@@ -39,6 +39,8 @@ export class StoredLog extends MemoryLog {
   #previous: SnapshotMark;
   /** Last index and size of each group of entries that `dropFromMemory` unloaded. */
   #groups: { readonly index: number; readonly bytes: number }[] = [];
+  /** The files of the log must keep the unloaded entries after this index. */
+  #neededAfter = 0;
   /** The most recently used cursor is last. */
   #cursors: Cursor[] = [];
 
@@ -68,7 +70,8 @@ export class StoredLog extends MemoryLog {
 
   /** Returns the last index that the files of the log need not keep for this object. */
   neededAfter(): number {
-    return this.#unloaded === null ? Number.POSITIVE_INFINITY : this.#previous.index;
+    const isNeeded = this.#unloaded !== null && this.#neededAfter < super.firstIndex() - 1;
+    return isNeeded ? Math.max(this.#neededAfter, this.#previous.index) : Number.POSITIVE_INFINITY;
   }
 
   override termAt(index: number): number {
@@ -110,10 +113,13 @@ export class StoredLog extends MemoryLog {
 
   /**
    * Drops the entries up to `index` from memory; the snapshot must cover them. Those after
-   * `neededAfter` stay available on disk, within a limit.
+   * `neededAfter` stay available on disk, within a limit. So do those after `wantedAfter`, but
+   * the files are not kept for their sake.
    */
-  dropFromMemory(index: number, neededAfter: number): void {
-    const keptAfter = this.loading === null ? Number.POSITIVE_INFINITY : neededAfter;
+  dropFromMemory(index: number, neededAfter: number, wantedAfter: number = neededAfter): void {
+    this.#neededAfter = neededAfter;
+    const keptAfter =
+      this.loading === null ? Number.POSITIVE_INFINITY : Math.min(neededAfter, wantedAfter);
     const first = super.firstIndex();
     if (index >= first) {
       if (keptAfter < index) this.#noteUnloaded(first, index);
@@ -142,7 +148,8 @@ export class StoredLog extends MemoryLog {
       this.#previous = { index: first - 1, term: super.termAt(first - 1) };
     this.#unloaded ??= { termEnds: [{ ...this.#previous }], membershipThrough: 0 };
     const { termEnds } = this.#unloaded;
-    for (let index = first; index <= last; index++) {
+    const hasOneTerm = super.termAt(first) === super.termAt(last);
+    for (let index = hasOneTerm ? last : first; index <= last; index++) {
       const term = super.termAt(index);
       if (index < last && super.termAt(index + 1) === term) continue;
       if (termEnds.at(-1)!.term === term) termEnds.pop();

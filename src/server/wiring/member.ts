@@ -21,6 +21,7 @@ import { advanceFirstElection } from "../replication/election-advance.ts";
 import { bestSuccessor, handOver } from "../replication/hand-over.ts";
 import { logLimits } from "../replication/log-limits.ts";
 import { neededAfter } from "../replication/log-readers.ts";
+import { LOADED_CATCHUP_ENTRIES } from "../replication/log-retention.ts";
 import type { RaftNode } from "../replication/raft-node.ts";
 import { StartProblem } from "../start/start-problem.ts";
 import { buildMember, type MemberParts } from "./build-member.ts";
@@ -489,10 +490,13 @@ export class Member {
       neededAfter(logReaders.filter((reader) => (reader.isPatient ?? false) === isPatient)),
     );
     const kept = node.raft.isAlone() ? 0 : this.options.catchupEntries;
-    const entriesKept = Math.max(kept, node.appliedIndex() - patient!);
+    const inMemory = node.storage.loading === null ? kept : Math.min(kept, LOADED_CATCHUP_ENTRIES);
+    const entriesKept = Math.max(inMemory, node.appliedIndex() - patient!);
+    const { wal } = this.state.storage;
+    const wantedAfter = Math.max(node.appliedIndex() - kept, wal.startOfLast(Infinity) - 1);
     const limits = { ...logLimits(this.parts.memory.limitBytes), entriesKept };
     const bytesBefore = node.storage.bytes;
-    node.compact({ index, term }, others!, limits);
+    node.compact({ index, term }, others!, wantedAfter, limits);
     this.parts.memory.noteDroppedEntries(bytesBefore - node.storage.bytes);
   }
 
