@@ -21,6 +21,8 @@ export interface ClusterOptions {
   /** A command that runs each member. */
   readonly wrapper?: readonly string[] | undefined;
   readonly quotaBytes?: number;
+  /** Whether clients and peers must present a certificate. */
+  readonly isMutualTls?: boolean | undefined;
 }
 
 const START_LIMIT_MS = 60_000;
@@ -115,8 +117,7 @@ export class Cluster {
   }
 
   get target(): Target {
-    const tls = this.certificates === null ? undefined : { ca: this.certificates.ca };
-    return { endpoints: [this.url], tls, token: null, dialTimeoutMs: 30_000 };
+    return { endpoints: [this.url], tls: this.#clientTls(), token: null, dialTimeoutMs: 30_000 };
   }
 
   /** Position of the leader in `urls` and `pids`. */
@@ -202,9 +203,9 @@ export class Cluster {
     });
   }
 
-  /** Kills a member if it is still running, starts it again, and waits until all members serve. */
-  async restart(at: number): Promise<void> {
-    this.#children[at]!.signal("SIGKILL");
+  /** Ends a member if it is still running, starts it again, and waits until all members serve. */
+  async restart(at: number, signal: "SIGKILL" | "SIGTERM" = "SIGKILL"): Promise<void> {
+    this.#children[at]!.signal(signal);
     await this.#children[at]!.exited;
     this.#children[at] = this.#launchers[at]!();
     await this.findLeader();
@@ -260,7 +261,17 @@ export class Cluster {
     return [
       ...["--cert-file", certFile, "--key-file", keyFile, "--peer-trusted-ca-file", caFile],
       ...["--peer-cert-file", certFile, "--peer-key-file", keyFile],
+      ...(this.#options.isMutualTls
+        ? ["--trusted-ca-file", caFile, "--client-cert-auth", "--peer-client-cert-auth"]
+        : []),
     ];
+  }
+
+  #clientTls(): Target["tls"] {
+    if (this.certificates === null) return undefined;
+    const { ca, certFile, keyFile } = this.certificates;
+    if (!this.#options.isMutualTls) return { ca };
+    return { ca, cert: readFileSync(certFile, "utf8"), key: readFileSync(keyFile, "utf8") };
   }
 
   /** Waits until every member serves and one of them leads. */
@@ -288,7 +299,7 @@ export class Cluster {
   }
 
   async #fetch(url: string, path: string, options: RequestInit): Promise<Record<string, string>> {
-    const tls = this.certificates === null ? {} : { tls: { ca: this.certificates.ca } };
+    const tls = this.certificates === null ? {} : { tls: this.#clientTls() };
     const answer = await fetch(url + path, { ...options, ...tls, timeout: false });
     const text = await answer.text();
     if (!answer.ok) throw new Error(`${path}: ${text}`);

@@ -60,11 +60,19 @@ async function runBench<Report>(
   ]);
   if (status !== 0) throw new Error(`cairn bench exited with status ${status}: ${errors}`);
   const cpuSeconds = (cluster.cpuMs() - startCpuMs) / 1000;
-  return { report: JSON.parse(output), cost: { cpuSeconds, anonymousMiB: anonymousMiB(cluster) } };
+  return { report: JSON.parse(output), cost: { cpuSeconds, ...memoryOf(cluster) } };
 }
 
 /** Returns the mean of the members' anonymous memory. */
 export function anonymousMiB(cluster: Cluster): number {
-  const kibibytes = cluster.readProcesses("status", "RssAnon");
+  return meanMiB(cluster, "RssAnon");
+}
+
+export function memoryOf(cluster: Cluster): Figures {
+  return { anonymousMiB: anonymousMiB(cluster), residentMiB: meanMiB(cluster, "VmRSS") };
+}
+
+function meanMiB(cluster: Cluster, field: string): number {
+  const kibibytes = cluster.readProcesses("status", field);
   return kibibytes.reduce((a, b) => a + b) / kibibytes.length / 1024;
 }

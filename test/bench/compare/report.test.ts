@@ -35,7 +35,7 @@ test("a factor favors higher rates and lower costs, and is bold if cairn is behi
 });
 
 test("the report begins with the headline rows, and has every row once", () => {
-  const tables = reportOf([1], [1]).split("about");
+  const tables = reportOf([1, 1], [1, 1]).split("about");
   const rows = measurements.flatMap((measurement) => measurement.rows);
   const headlines = rows.filter(({ isHeadline }) => isHeadline).length;
   const counts = tables.map((table) => table.split("(1.00–1.00)").length - 1);

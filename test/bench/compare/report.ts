@@ -48,7 +48,8 @@ function factorOf(result: Result, { key, isRate }: Row): string {
   const [text, low, high] = [factor, ...range].map((value) =>
     figure(value, value < 2 ? 2 : value < 100 ? 1 : 0),
   );
-  return `${factor < 1 ? `**${text}**` : text} (${low}–${high})`;
+  const shown = factor < 1 ? `**${text}**` : text!;
+  return result.rounds === 1 ? shown : `${shown} (${low}–${high})`;
 }
 
 /** The page with a new generated part; what people wrote around it stays. */

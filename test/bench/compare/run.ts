@@ -2,7 +2,7 @@
 import { mkdtempSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import type { MemberKind } from "../../support/reference-etcd.ts";
-import { Cluster } from "./cluster.ts";
+import { Cluster, writeCertificates } from "./cluster.ts";
 import type { Figures } from "./load.ts";
 import type { Measurement, Scenario } from "./workloads.ts";
 
@@ -18,6 +18,7 @@ export interface RunPlan {
 export interface Result {
   readonly etcd: Figures;
   readonly cairn: Figures;
+  readonly rounds: number;
   /** For each figure, the lowest and the highest ratio of cairn to etcd within one round. */
   readonly spread: Readonly<Record<string, readonly [number, number]>>;
 }
@@ -63,14 +64,15 @@ async function runScenario(
 
 async function withCluster<Value>(
   plan: RunPlan,
-  { members, wrapper, prepare }: Scenario,
+  { members, wrapper, isMutualTls, prepare }: Scenario,
   kind: MemberKind,
   use: (cluster: Cluster) => Promise<Value>,
 ): Promise<Value> {
   const directory = mkdtempSync(join(plan.directory, `${kind}-`));
   let cluster: Cluster | null = null;
   try {
-    cluster = await Cluster.start(kind, members, directory, null, { wrapper });
+    const certificates = isMutualTls ? await writeCertificates(directory) : null;
+    cluster = await Cluster.start(kind, members, directory, certificates, { wrapper, isMutualTls });
     await prepare?.(cluster, plan.scale);
     return await use(cluster);
   } finally {
@@ -81,7 +83,7 @@ async function withCluster<Value>(
 
 async function measureInTurns(
   { rounds }: RunPlan,
-  { measurements }: Scenario,
+  { measurements, hasOneRound }: Scenario,
   listener: RunListener,
   runRound: (kind: MemberKind, measurement: Measurement) => Promise<Figures>,
 ): Promise<void> {
@@ -89,7 +91,7 @@ async function measureInTurns(
     const figures: Record<MemberKind, Figures[]> = { etcd: [], cairn: [] };
     let kind: MemberKind = "etcd";
     try {
-      for (let round = 0; round < rounds; round++) {
+      for (let round = 0; round < (hasOneRound ? 1 : rounds); round++) {
         for (kind of KINDS) figures[kind].push(await runRound(kind, measurement));
       }
       listener.onResult(measurement, summarize(figures.etcd, figures.cairn));
@@ -104,7 +106,8 @@ export function summarize(etcd: readonly Figures[], cairn: readonly Figures[]): 
     const ratios = cairn.map((figures, round) => figures[key]! / etcd[round]![key]!);
     return [key, [Math.min(...ratios), Math.max(...ratios)]];
   });
-  return { etcd: medians(etcd), cairn: medians(cairn), spread: Object.fromEntries(spread) };
+  const rounds = cairn.length;
+  return { etcd: medians(etcd), cairn: medians(cairn), rounds, spread: Object.fromEntries(spread) };
 }
 
 /** Of each figure by itself. */

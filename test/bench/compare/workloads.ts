@@ -8,6 +8,7 @@ import {
 import { utf8 } from "../../../src/base/bytes.ts";
 import { envelope, type RequestSource } from "../../../src/cli/bench/load/request-source.ts";
 import type { Cluster } from "./cluster.ts";
+import { controlPlane, MINUTES } from "./control-plane.ts";
 import { kubernetesNodes, lightPuts, warmUp } from "./everyday.ts";
 import * as large from "./large-values.ts";
 import { killLeader } from "./leader-kill.ts";
@@ -21,6 +22,7 @@ import {
   VALUE,
 } from "./load.ts";
 import { readPods } from "./pods.ts";
+import { rollingRestart } from "./rolling-restart.ts";
 import { DELAY_SYNCS, readsDuringWrites, SYNC_DELAY_MS } from "./slow-disk.ts";
 import { restart } from "./starts.ts";
 import * as steady from "./steady.ts";
@@ -52,6 +54,9 @@ export interface Scenario {
   readonly wrapper?: readonly string[];
   /** Whether every round gets a cluster that has just started. */
   readonly isCold?: boolean;
+  readonly isMutualTls?: boolean;
+  /** Whether a round takes so long that it is not repeated. */
+  readonly hasOneRound?: boolean;
   readonly measurements: readonly Measurement[];
   prepare?(cluster: Cluster, scale: number): Promise<void>;
 }
@@ -95,6 +100,7 @@ export const LOADS: Readonly<Record<string, () => RequestSource>> = {
 const PER_SECOND: Row = { key: "perSecond", unit: "per second", digits: 0, isRate: true };
 const CPU: Row = { key: "cpuSeconds", unit: "CPU seconds", digits: 2 };
 const ANONYMOUS: Row = { key: "anonymousMiB", unit: "anonymous memory in MiB", digits: 0 };
+const RESIDENT: Row = { key: "residentMiB", unit: "resident memory in MiB", digits: 0 };
 const P99: Row = { key: "p99Ms", unit: "p99 in ms", digits: 1 };
 const SECONDS: Row = { key: "seconds", unit: "seconds", digits: 2 };
 
@@ -120,18 +126,39 @@ function putsBeside(name: string, measure: Measurement["measure"]): Measurement 
 
 export const SCENARIOS: readonly Scenario[] = [
   {
+    name: "control-plane",
+    members: 3,
+    isCold: true,
+    isMutualTls: true,
+    hasOneRound: true,
+    measurements: [
+      {
+        name: `a quiet control plane with mutual TLS, one round of ${MINUTES} minutes`,
+        rows: [
+          CPU,
+          { key: "p50Ms", unit: "p50 in ms", digits: 1 },
+          P99,
+          { key: "p999Ms", unit: "p99.9 in ms", digits: 1 },
+          RESIDENT,
+          ANONYMOUS,
+        ].map(headline),
+        measure: controlPlane,
+      },
+    ],
+  },
+  {
     name: "everyday",
     members: 3,
     isCold: true,
     measurements: [
       {
         name: "100 puts/s for 20 s",
-        rows: [CPU, P99, ANONYMOUS].map(headline),
+        rows: [CPU, P99, RESIDENT, ANONYMOUS],
         measure: lightPuts,
       },
       {
         name: "300 Kubernetes nodes for 30 s",
-        rows: [CPU, ANONYMOUS].map(headline),
+        rows: [CPU, RESIDENT, ANONYMOUS].map(headline),
         measure: kubernetesNodes,
       },
     ],
@@ -144,7 +171,7 @@ export const SCENARIOS: readonly Scenario[] = [
     measurements: [
       {
         name: "100 puts/s for 20 s, after 30,000 puts",
-        rows: [CPU, P99, ANONYMOUS].map(headline),
+        rows: [CPU, P99, RESIDENT, ANONYMOUS],
         measure: lightPuts,
       },
     ],
@@ -213,6 +240,11 @@ export const SCENARIOS: readonly Scenario[] = [
         rows: [headline(SECONDS)],
         measure: async (cluster) => ({ seconds: (await killLeader(cluster)) / 1000 }),
       },
+      {
+        name: "a rolling restart",
+        rows: [headline({ key: "pauseMs", unit: "longest pause in ms", digits: 0 })],
+        measure: rollingRestart,
+      },
     ],
   },
   {
@@ -240,7 +272,7 @@ export const SCENARIOS: readonly Scenario[] = [
         name: "one member with a million keys restarts",
         rows: [
           { ...SECONDS, unit: "seconds until the first read" },
-          { key: "residentMiB", unit: "resident memory in MiB", digits: 0 },
+          RESIDENT,
           { ...PER_SECOND, unit: "puts per second in the first 2 s" },
         ],
         measure: restart(LOADS.put!()),
