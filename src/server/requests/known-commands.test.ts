@@ -15,6 +15,7 @@ function world(olderId: bigint | null) {
     newestCommand: undefined as number | undefined,
     clientUrls: ["http://a:1"],
     neededCommand: 0,
+    ids: [1n, 2n, 3n],
   };
   const peerRequests = new PeerRequests();
   const older = new PeerRequests();
@@ -36,7 +37,7 @@ function world(olderId: bigint | null) {
       },
     },
     peerRequests,
-    members: () => [member(1n), member(2n), member(3n)],
+    members: () => state.ids.map(member),
     neededCommand: () => state.neededCommand,
     memberId: 1n,
     timeoutMs: 1000,
@@ -114,4 +115,12 @@ test("nobody waits for a member that never started, nor for a command that is in
   expect(commands.isKnownToAll(NEWEST_COMMAND)).toBe(false);
   state.clientUrls = [];
   expect(commands.isKnownToAll(NEWEST_COMMAND)).toBe(true);
+});
+
+test("a new member proposes no new command before it knows the other members", () => {
+  const { state, commands, ask } = world(2n);
+  state.ids = [];
+  expect(commands.isKnownToAll(NEWEST_COMMAND)).toBe(false);
+  expect(commands.isExpectedOfAll(NEWEST_COMMAND)).toBe(false);
+  expect(ask(NEWEST_COMMAND)?.message).toContain("has not caught up yet");
 });

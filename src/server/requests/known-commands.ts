@@ -50,7 +50,7 @@ export class KnownCommands {
    */
   isKnownToAll(kind: number): boolean {
     if (kind <= NEWEST_OLD_COMMAND || kind <= this.#parts.neededCommand()) return true;
-    return this.#unsure(kind).length === 0;
+    return this.#knowsMembers() && this.#unsure(kind).length === 0;
   }
 
   /** Returns whether a member is known to lack the command, and not merely yet to answer. */
@@ -66,6 +66,7 @@ export class KnownCommands {
     if (this.isKnownToAll(kind)) return true;
     const isExpected = ({ clientUrls, newestCommand = 0 }: Member): boolean =>
       clientUrls.length === 0 || newestCommand >= kind;
+    if (!this.#knowsMembers()) return false;
     return !this.hasOlderMember(kind) && this.#unsure(kind).every(isExpected);
   }
 
@@ -75,6 +76,11 @@ export class KnownCommands {
     done: (problem: EtcdError | null) => void,
     timeoutMs: number = this.#parts.timeoutMs,
   ): void {
+    if (!this.#knowsMembers()) {
+      const message = `etcdserver: cannot check whether all members support ${COMMAND_NAMES[kind]}`;
+      done(new EtcdError(UNAVAILABLE, `${message}; this member has not caught up yet`));
+      return;
+    }
     const { transport } = this.#parts;
     const asked = this.#unsure(kind);
     const silent = new Set<bigint>();
@@ -108,6 +114,12 @@ export class KnownCommands {
       `etcdserver: ${COMMAND_NAMES[kind]} requires all members to run a version ` +
         `that supports it; start, upgrade or remove ${ids.join(", ")}`,
     );
+  }
+
+  /** A new member knows all the others only once it has applied its own addition. */
+  #knowsMembers(): boolean {
+    const { members, memberId } = this.#parts;
+    return members().some(({ id }) => id === memberId);
   }
 
   #unsure(kind: number): Member[] {
