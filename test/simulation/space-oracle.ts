@@ -9,6 +9,9 @@ import type { SimMember } from "./sim-member.ts";
 /** More than the simulated requests that may wait at one member add to its database. */
 const REQUEST_BYTES_MAX = 40_000;
 
+/** A write needs disk space for its log entry, its row and its deletion. */
+const DISK_ROOM_BYTES = 3 * REQUEST_BYTES_MAX;
+
 /** Returns the limits that follow from a member's flags and the settings of its cluster. */
 export function limitsOf({ options, state }: Member) {
   return options.settings!.read(state.membership.settings.values());
@@ -65,7 +68,9 @@ export class SpaceOracle {
   #removes(simulated: SimMember): void {
     const { lessor, store } = simulated.member!.state;
     if (lessor.firstDetachedAt <= store.compactRevision()) return;
-    if (isFull(simulated) && !hasReclaimableHistory(simulated.member!)) return;
+    const isShort =
+      isFull(simulated) || simulated.member!.parts.account.diskRoomBytes() < DISK_ROOM_BYTES;
+    if (isShort && !hasReclaimableHistory(simulated.member!)) return;
     const message = `${simulated.name} removes unused leases although it has room or history`;
     this.#report({ rule: "needless-removal", message });
   }
