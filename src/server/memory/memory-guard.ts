@@ -99,7 +99,7 @@ const LAST_ROOM_PART = 1 / 3;
  */
 const RECHECK_MS = 2000;
 const RECHECK_PAUSE = 100;
-/** The same while writes are rejected shortly after a large response, which may have left by now. */
+/** The same while writes wait for memory, or are rejected shortly after a large response that may have left by now. */
 const RESPONSE_RECHECK_MS = 200;
 const RESPONSE_RECHECK_PAUSE = 10;
 /**
@@ -166,6 +166,8 @@ export class MemoryGuard {
   #collectionMs = 0;
   /** Time when a response last grew. */
   #responseMs = Number.NEGATIVE_INFINITY;
+  /** Time when a write last waited for memory. */
+  #awaitedMs = Number.NEGATIVE_INFINITY;
   /** Lowest memory use since the last garbage collection. */
   #leftBytes = 0;
   /** Lowest memory use since the last collection of young garbage. */
@@ -282,6 +284,11 @@ export class MemoryGuard {
     if (marks < 1 || (marks === 1 && !this.#askers.isLarge(context.peerAddress))) return null;
     this.refusedCount++;
     return sparedMarks === 0 && marks > 1 ? errMemoryFull : errMemoryLimit;
+  }
+
+  /** Notes that a write waits for memory. Nothing grows meanwhile, so nothing else would cause a collection. */
+  noteWaiting(): void {
+    this.#awaitedMs = this.#parts.clock.monotonicMs();
   }
 
   /** Counts a refusal by another part, and the bytes that it left behind as garbage. */
@@ -443,7 +450,8 @@ export class MemoryGuard {
     if (pressure === 0) return false;
     const sinceMs = nowMs - this.#collectedMs;
     if (sinceMs >= Math.max(RECHECK_MS, this.#collectionMs * RECHECK_PAUSE)) return true;
-    if (this.#pressure >= 2 && nowMs - this.#responseMs < RECHECK_MS) {
+    const isAwaited = nowMs - this.#awaitedMs < RESPONSE_RECHECK_MS;
+    if (isAwaited || (this.#pressure >= 2 && nowMs - this.#responseMs < RECHECK_MS)) {
       const pauseMs = Math.max(RESPONSE_RECHECK_MS, this.#collectionMs * RESPONSE_RECHECK_PAUSE);
       if (sinceMs >= pauseMs) return true;
     }

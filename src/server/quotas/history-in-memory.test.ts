@@ -66,6 +66,24 @@ test("a write waits out a short spike of garbage", () => {
   expect(errorOf(world, call)).toBeNull();
 });
 
+test("garbage is collected for a waiting write, even if collections are slow", () => {
+  const { world, memory } = start();
+  const { clock } = world.options();
+  const monotonicMs = clock.monotonicMs.bind(clock);
+  let [pausedMs, isGarbage] = [0, false];
+  clock.monotonicMs = () => monotonicMs() + pausedMs;
+  memory.collect = () => {
+    pausedMs += 80;
+    if (isGarbage) memory.otherBytes = 0;
+  };
+  memory.otherBytes = 115 * MIB;
+  world.run(100);
+  const call = world.put("key");
+  world.run(100);
+  isGarbage = true;
+  expect(errorOf(world, call)).toBeNull();
+});
+
 test("a write is not rejected for a shortage that ends while it is being admitted", () => {
   const { world, memory } = start();
   const guard = world.member.parts.memory;

@@ -44,7 +44,7 @@ export class HistoryInMemory {
 
   isExceeded(): boolean {
     const { memory, clock } = this.#parts;
-    if (!memory.isShort()) this.#shortSinceMs = Number.POSITIVE_INFINITY;
+    const isShort = this.isShort();
     const attempt = this.#attempt;
     const isFinished = attempt !== null && Number.isFinite(attempt.judgedMs);
     if (!memory.mayBeNearLimit()) {
@@ -54,7 +54,7 @@ export class HistoryInMemory {
     const bytes = this.#heldBytes();
     if (bytes === 0) return false;
     if (attempt === null || bytes >= attempt.regrownBytes) return true;
-    if (!memory.isShort()) {
+    if (!isShort) {
       // The compaction has ended the shortage, so the next one is judged on its own.
       if (isFinished) attempt.excessBytes = 0;
       return false;
@@ -67,17 +67,21 @@ export class HistoryInMemory {
   }
 
   isShort(): boolean {
-    return this.#parts.memory.isShort();
+    const isShort = this.#parts.memory.isShort();
+    if (!isShort) this.#shortSinceMs = Number.POSITIVE_INFINITY;
+    return isShort;
   }
 
   /** Returns whether memory is short, and a compaction or a garbage collection may be about to free some. */
   isReliefExpected(): boolean {
     const { memory, clock } = this.#parts;
-    if (!memory.isShort()) return false;
+    if (!this.isShort()) return false;
     const nowMs = clock.monotonicMs();
     this.#shortSinceMs = Math.min(this.#shortSinceMs, nowMs);
     const reliefMs = Math.max(this.#shortSinceMs + RELEASE_MS, this.#attempt?.judgedMs ?? 0);
-    return this.isExceeded() || nowMs < reliefMs;
+    const isExpected = this.isExceeded() || nowMs < reliefMs;
+    if (isExpected) memory.noteWaiting();
+    return isExpected;
   }
 
   /** Notes that a compaction is running, whichever member has requested it. */
