@@ -2,6 +2,7 @@
  * Bounds the memory of the entries that the database does not hold durably yet. Above the limit,
  * raft is told that this member is full, until half of the backlog is applied and committed.
  * A follower's limit also depends on its free disk space, so that it falls behind instead of filling a small disk.
+ * Any member is also full while its log must shrink first (`quotas/disk-backpressure.ts`).
  */
 import { type LogLimits, logLimits } from "./log-limits.ts";
 import type { RaftNode } from "./raft-node.ts";
@@ -27,6 +28,10 @@ export class LogBacklog {
   isFull = false;
   /** Like `isFull`, but without regard to the disk, which is no reason to reject the writes of clients. */
   isMemoryFull = false;
+  /** Set once the member's account of space exists. */
+  disk: { holdsEntries(): boolean; abandonsReaders(): boolean } | null = null;
+  /** True while entries wait for the log to shrink. */
+  awaitsDisk = false;
 
   constructor(parts: LogBacklogParts) {
     this.#parts = parts;
@@ -52,7 +57,8 @@ export class LogBacklog {
       1,
       Math.max(DISK_BACKLOG_BYTES_MIN, freeBytes * DISK_FRACTION) / backlogBytes,
     );
-    this.isFull = bytes > scale * (this.isFull ? resumeBytes : backlogBytes);
+    this.awaitsDisk = this.disk?.holdsEntries() === true;
+    this.isFull = this.awaitsDisk || bytes > scale * (this.isFull ? resumeBytes : backlogBytes);
     this.isMemoryFull = bytes > (this.isMemoryFull ? resumeBytes : backlogBytes);
     node.raft.setFull(this.isFull);
     // Entries that write nothing, such as failed transactions, cause no commit by themselves.

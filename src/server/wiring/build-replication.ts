@@ -66,6 +66,12 @@ export function buildReplication(
     options.readMode === "lease"
       ? new LeaseTrust({ node, transport, clock, logger, patienceMs: electionTimeoutMs })
       : null;
+  const backlog = new LogBacklog({
+    node,
+    memoryLimitBytes: () => memory.limitBytes,
+    freeDiskBytes: () => freeSpace.leastBytes(),
+    commit: (done) => committer.commit(done),
+  });
   const loop: RaftLoop = new RaftLoop({
     clock,
     background,
@@ -73,12 +79,7 @@ export function buildReplication(
     wal,
     transport,
     reads,
-    backlog: new LogBacklog({
-      node,
-      memoryLimitBytes: () => memory.limitBytes,
-      freeDiskBytes: () => freeSpace.leastBytes(),
-      commit: (done) => committer.commit(done),
-    }),
+    backlog,
     forwarded: new ForwardedCommands({ queue, origin: originOf(memberId), database }),
     tickIntervalMs: options.heartbeatIntervalMs,
     leaseTrust,
@@ -117,5 +118,5 @@ export function buildReplication(
   });
   parts.add(loop);
 
-  return { diskWatch, applyObserver, times, slowCalls, applier, loop };
+  return { backlog, diskWatch, applyObserver, times, slowCalls, applier, loop };
 }

@@ -1,6 +1,7 @@
 /** Builds the components that account for the member's space, admit writes and reclaim history. */
 
 import { UnusedLeases } from "../lease/unused-leases.ts";
+import { DiskBackpressure } from "../quotas/disk-backpressure.ts";
 import { HistoryInMemory } from "../quotas/history-in-memory.ts";
 import { HistoryOnDisk } from "../quotas/history-on-disk.ts";
 import { MemberPrefixQuotas } from "../quotas/member-prefix-quotas.ts";
@@ -60,6 +61,15 @@ export function buildSpace(
     isInMemory,
   });
   parts.add(account);
+  core.backlog.disk = new DiskBackpressure({
+    account,
+    free: core.freeSpace,
+    wal,
+    logTrimmer,
+    clock,
+    isSingleVoter,
+    isLeader: () => node.isLeader(),
+  });
   const alarm = new SpaceAlarm({ database, limits, alarms, proposer, logger, memberId });
   const recordExpiry = new RecordExpiry({ records: core.state.idempotency, proposer, clock });
   parts.add(recordExpiry);

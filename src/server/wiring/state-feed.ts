@@ -1,6 +1,6 @@
 /**
  * Gives the log and the database of a running member to a reader beside it, such as an archive. The
- * log is kept for the reader up to a limit, so that it cannot fill the disk.
+ * log is kept for the reader up to a limit, and in a cluster only while the disk has room.
  */
 import type { ArchiveState, EtcdError } from "../../api/index.ts";
 import type { DatabaseSnapshot } from "../../database/index.ts";
@@ -87,7 +87,8 @@ export class StateFeed {
       isPatient: true,
       isIdle: () => reader.isIdle?.() ?? true,
       neededAfter: () => {
-        const isTooLong = wal.sizeBytes > KEPT_BYTES_MAX;
+        const isTooLong =
+          wal.sizeBytes > KEPT_BYTES_MAX || this.#core.backlog.disk?.abandonsReaders();
         return isTooLong ? Number.POSITIVE_INFINITY : reader.neededAfter();
       },
     });
