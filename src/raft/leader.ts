@@ -53,7 +53,8 @@ export function stepLeader(core: RaftCore, leader: Leader, message: Message): vo
       for (const proposal of message.proposals) {
         const result = proposeToLeader(core, leader, proposal.kind, proposal.data);
         if (typeof result === "number") awaitCommit(core, message.from, result);
-        else if (result === "transferring" || core.isFull) core.strand(proposal, message.term);
+        else if (result === "transferring" || result === "postponed" || core.isFull)
+          core.strand(proposal, message.term);
       }
       return;
     case "read-index":
@@ -177,6 +178,7 @@ export function proposeToLeader(
     if (log.commit < leader.termStartIndex) return "no-commit-in-term";
     leader.pendingMembershipIndex = log.lastIndex + 1;
   } else {
+    if (options.postponesCommands?.() === true) return "postponed";
     const first = options.commandBefore?.(core.term) ?? null;
     if (first !== null) append(core, leader, kind, first);
     const required = options.prerequisiteOf?.(core.term, data) ?? null;

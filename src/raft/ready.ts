@@ -57,6 +57,7 @@ export type Refusal =
   | "not-leader"
   | "forwarding-disabled"
   | "transferring"
+  | "postponed"
   | "not-a-voter"
   | "not-a-member"
   | "too-many-uncommitted"
@@ -116,6 +117,8 @@ export interface RaftOptions {
   readonly uncommittedBytesMax: number;
   readonly waitingReadsMax: number;
 
+  /** Returns whether a leader must append no command now. The caller proposes it again later. */
+  readonly postponesCommands?: () => boolean;
   /**
    * Called for each command that a leader appends. If it returns data, that becomes an entry before
    * the command.

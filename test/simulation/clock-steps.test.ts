@@ -4,6 +4,7 @@ import { decodePutRequest, encoded, encodePutRequest } from "../../src/api/index
 import { utf8 } from "../../src/base/bytes.ts";
 import { ClientCall } from "./client-call.ts";
 import { QuietCluster } from "./quiet-cluster.ts";
+import { sendRequest } from "./wire.ts";
 
 const DAY_MS = 86_400_000;
 const YEAR_MS = 365 * DAY_MS;
@@ -73,4 +74,19 @@ test.each([1, 3])("a step back of all %i clocks leaves earlier writes their time
   retainOneDay();
   expectTimes([...writes, write()]);
   expect(quiet.cluster.disagreement()).toBeNull();
+});
+
+test("the first write after all machines were suspended does not see an expired key", () => {
+  const { quiet, leader } = started(3);
+  const put = (fields) => {
+    let response = null;
+    const call = new ClientCall((received) => (response = received));
+    const request = { key: utf8("k"), prev_kv: true, ...fields };
+    leader.process.input(0, () => sendRequest(leader.services, "Put", request, call));
+    quiet.until("the write", () => response !== null);
+    return response;
+  };
+  put({ ttl_ms: 60_000, lease: 7n });
+  for (const { process } of quiet.cluster.members) process.jumpWall(DAY_MS);
+  expect(put({}).prev_kv ?? null).toBeNull();
 });

@@ -101,6 +101,19 @@ export class Deadlines {
   }
 
   /**
+   * Returns whether the leader must hold commands back, because a deadline has passed by its own clock, but the
+   * cluster's time is unknown. That happens when its clock has been set, or its machine was suspended.
+   */
+  awaitsClock(): boolean {
+    const { lessor, node, clock, clusterClock, isSuspended } = this.#parts;
+    const nextMs = Math.min(lessor.nextDeadlineMs, this.#pending.firstMs(node.appliedIndex()));
+    if (nextMs === Infinity || nextMs > clock.wallMs()) return false;
+    if (!Number.isNaN(clusterClock.earliestMs()) || isSuspended()) return false;
+    clusterClock.refresh();
+    return true;
+  }
+
+  /**
    * Called for each command that the leader is about to append. If a deadline has passed, it returns the command
    * that must come first, so that no write sees an expired key.
    */

@@ -151,6 +151,11 @@ export class RaftLoop {
     if (this.#options.backlog.isFull) this.wake();
   }
 
+  /** Tries the held proposals again, because what they waited for may have happened. */
+  proposeHeldSoon(): void {
+    if (this.#held.count > 0) this.wake();
+  }
+
   get installing(): number {
     return this.#installing;
   }
@@ -177,7 +182,8 @@ export class RaftLoop {
     }
     const result = node.raft.propose(kind, data);
     if (typeof result === "number" || result === "forwarded") return null;
-    if (result === "too-many-uncommitted" && node.isLeader()) return errRequestTooManyRequests;
+    if (result === "too-many-uncommitted" && node.isLeader() && !this.#options.backlog.awaitsDisk)
+      return errRequestTooManyRequests;
     return this.#held.add(kind, data) ? null : errRequestTooManyRequests;
   }
 

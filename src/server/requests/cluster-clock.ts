@@ -113,13 +113,19 @@ export class ClusterClock {
     const isRunning = this.#waiting !== null;
     this.#waiting ??= [];
     if (done !== undefined) this.#waiting.push(done);
-    if (isRunning) return;
     const { clock, memberId, voters } = this.#parts;
     const sentMs = clock.monotonicMs();
-    if (this.#hasStepped(sentMs)) this.#forget();
+    const hasStepped = this.#hasStepped(sentMs);
+    if (isRunning && !hasStepped) return;
+    if (hasStepped) this.#forget();
     this.#ownOffsetMs = clock.wallMs() - sentMs;
-    this.#round++;
     const peers = voters().filter((id) => id !== memberId);
+    if (isRunning) {
+      // The running round may be waiting for a member that is down.
+      for (const id of peers) this.#read(id, () => {});
+      return;
+    }
+    this.#round++;
     let pendingCount = peers.length;
     if (pendingCount === 0) this.#endRound();
     for (const id of peers) {
@@ -151,7 +157,9 @@ export class ClusterClock {
     if (!isValid || receivedMs - sentMs > timeoutMs) return;
     const wallMs = new DataView(response.body.buffer, response.body.byteOffset).getFloat64(0);
     const round = this.#round;
-    this.#samples.set(id, { lowMs: wallMs - receivedMs, highMs: wallMs - sentMs, round });
+    const sample = { lowMs: wallMs - receivedMs, highMs: wallMs - sentMs, round };
+    if (isLessPrecise(sample, this.#samples.get(id))) return;
+    this.#samples.set(id, sample);
     this.#sort();
     onSample();
   }
@@ -210,4 +218,11 @@ export class ClusterClock {
   #hasStepped(nowMs: number): boolean {
     return Math.abs(this.#parts.clock.wallMs() - nowMs - this.#ownOffsetMs) > STEP_MS;
   }
+}
+
+/** Returns whether a response was so slow that it only widens the bounds of a recent sample. It would delay expiries. */
+function isLessPrecise(sample: Sample, previous: Sample | undefined): boolean {
+  if (previous === undefined || previous.round <= sample.round - SAMPLE_ROUNDS) return false;
+  const isSlow = sample.highMs - sample.lowMs > 2 * STEP_MS;
+  return isSlow && previous.lowMs >= sample.lowMs && previous.lowMs <= sample.highMs;
 }

@@ -65,7 +65,10 @@ export function buildProposals(
     memberId,
     voters: () => raft.configuration.voters,
     timeoutMs: electionTimeoutMs,
-    onSample: () => reads.onApplied(node.appliedIndex()),
+    onSample: () => {
+      reads.onApplied(node.appliedIndex());
+      loop.proposeHeldSoon();
+    },
   });
   parts.add(clusterClock);
   const secondMarks: SecondMarks = new SecondMarks({

@@ -23,6 +23,7 @@ export function buildStorage(
 ) {
   const { clock, logger, transport } = options;
   const state = openState(options, {
+    postponesCommands: (): boolean => later.deadlines.awaitsClock(),
     commandBefore: (term): Uint8Array | null => later.secondMarks.next(term),
     prerequisiteOf: (term, command): Uint8Array | null =>
       later.deadlines.expiryBefore(term, command),

@@ -38,7 +38,7 @@ export interface MemberState extends ReplicatedState {
 }
 
 /** Supply the entries that a leader inserts before a command. */
-type LeaderHooks = Pick<RaftOptions, "commandBefore" | "prerequisiteOf">;
+type LeaderHooks = Pick<RaftOptions, "postponesCommands" | "commandBefore" | "prerequisiteOf">;
 
 export function openState(options: MemberOptions, hooks: LeaderHooks = {}): MemberState {
   const instruments = new MemberInstruments();
