@@ -1,10 +1,12 @@
 import { expect, test } from "bun:test";
 import { encodePutRequest, errMemoryFull } from "../../api/index.ts";
 import { utf8 } from "../../base/bytes.ts";
+import { SimClock } from "../../io/testing/sim-clock.ts";
 import { MEMBER_ITSELF } from "../../state/auth/index.ts";
 import { CommandKind } from "../../state/machine/index.ts";
 import { MemberWorld } from "../testing/member-world.ts";
 import { newTestCall } from "../testing/test-call.ts";
+import { HistoryInMemory } from "./history-in-memory.ts";
 import { errorOf } from "./testing/writes.ts";
 
 const MIB = 1 << 20;
@@ -64,6 +66,30 @@ test("a write waits out a short spike of garbage", () => {
   world.run(200);
   memory.otherBytes = 0;
   expect(errorOf(world, call)).toBeNull();
+});
+
+test("writes wait for the memory that a long compaction takes", () => {
+  const clock = new SimClock();
+  const memory = {
+    isShort: () => true,
+    mayBeNearLimit: () => true,
+    excessBytes: () => MIB,
+    noteWaiting() {},
+  };
+  const account = { historyMemoryBytes: () => 0 };
+  const history = new HistoryInMemory({
+    account,
+    memory: { ...memory, limitBytes: 256 * MIB },
+    clock,
+  });
+  const isExpectedAfter = (ms) => {
+    clock.advance(ms);
+    return history.isReliefExpected();
+  };
+  history.noteRunning();
+  expect([isExpectedAfter(0), isExpectedAfter(5000)]).toEqual([true, true]);
+  history.noteFinished();
+  expect([isExpectedAfter(1000), isExpectedAfter(3000)]).toEqual([true, false]);
 });
 
 test("garbage is collected for a waiting write, even if collections are slow", () => {

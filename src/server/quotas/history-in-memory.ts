@@ -37,6 +37,8 @@ export class HistoryInMemory {
   #attempt: Attempt | null = null;
   /** Time at which a write first met the current shortage, or Infinity. */
   #shortSinceMs = Number.POSITIVE_INFINITY;
+  /** End of the latest compaction, or Infinity while one runs. Even one for another limit takes memory meanwhile. */
+  #compactedMs = Number.NEGATIVE_INFINITY;
 
   constructor(parts: HistoryInMemoryParts) {
     this.#parts = parts;
@@ -78,7 +80,7 @@ export class HistoryInMemory {
     if (!this.isShort()) return false;
     const nowMs = clock.monotonicMs();
     this.#shortSinceMs = Math.min(this.#shortSinceMs, nowMs);
-    const reliefMs = Math.max(this.#shortSinceMs + RELEASE_MS, this.#attempt?.judgedMs ?? 0);
+    const reliefMs = Math.max(this.#shortSinceMs, this.#compactedMs) + RELEASE_MS;
     const isExpected = this.isExceeded() || nowMs < reliefMs;
     if (isExpected) memory.noteWaiting();
     return isExpected;
@@ -86,6 +88,7 @@ export class HistoryInMemory {
 
   /** Notes that a compaction is running, whichever member has requested it. */
   noteRunning(): void {
+    this.#compactedMs = Number.POSITIVE_INFINITY;
     if (this.#attempt?.judgedMs === Number.POSITIVE_INFINITY) return;
     const { memory } = this.#parts;
     const historyBytes = memory.mayBeNearLimit() ? this.#heldBytes() : 0;
@@ -99,8 +102,9 @@ export class HistoryInMemory {
   }
 
   noteFinished(): void {
+    this.#compactedMs = this.#parts.clock.monotonicMs();
     if (this.#attempt?.judgedMs !== Number.POSITIVE_INFINITY) return;
-    this.#attempt.judgedMs = this.#parts.clock.monotonicMs() + RELEASE_MS;
+    this.#attempt.judgedMs = this.#compactedMs + RELEASE_MS;
   }
 
   /** Returns the memory of the history if the limit is near and the history matters, and otherwise 0. */
