@@ -344,6 +344,7 @@ export class SimFaults {
     // Whoever was never promoted does not count: without a vote more there may be no majority.
     const known = members.flatMap(({ member }) => member?.state.membership.members() ?? []);
     if (known.some(({ isLearner }) => isLearner)) return false;
+    if (!member.disk.exists("/data/member/wal")) return false;
     member.kill();
     const paths = member.disk
       .list("/data/member/wal")

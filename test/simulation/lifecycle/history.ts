@@ -46,6 +46,8 @@ export class History extends Ledger {
   readonly #archived = new Set<string>();
   /** Keys whose writes were sent, but have not been seen to take effect. */
   readonly #unseen = new Set<string>();
+  /** Keys whose writes are in the log, but were rejected because they came from a member that was far behind. */
+  readonly #overdue = new Set<string>();
   /** Keys that a restore or an accepted loss has removed. */
   readonly #removed = new Set<string>();
   readonly #keysByRevision = new Map<number, string>();
@@ -69,6 +71,24 @@ export class History extends Ledger {
   override watch(instance: Instance, member: Member): void {
     super.watch(instance, member);
     this.#images.watch(member);
+    const { stateMachine, idempotency } = member.state;
+    const [apply, isOverdue] = [
+      stateMachine.apply.bind(stateMachine),
+      idempotency.isOverdue.bind(idempotency),
+    ];
+    let data: Uint8Array;
+    stateMachine.apply = (entry, ...rest) => {
+      data = entry.data;
+      return apply(entry, ...rest);
+    };
+    idempotency.isOverdue = (hashes) => {
+      if (!isOverdue(hashes)) return false;
+      for (const [key] of latin1Text(data).matchAll(KEY)) {
+        this.#overdue.add(key);
+        this.#archived.delete(key);
+      }
+      return true;
+    };
   }
 
   isRemoved(key: string): boolean {
@@ -82,7 +102,7 @@ export class History extends Ledger {
   noteObject(name: string, bytes: Uint8Array): void {
     if (!name.includes("/log/")) return;
     for (const [key] of latin1Text(bytes).matchAll(KEY)) {
-      if (!this.#removed.has(key)) this.#archived.add(key);
+      if (!this.#removed.has(key) && !this.#overdue.has(key)) this.#archived.add(key);
     }
   }
 

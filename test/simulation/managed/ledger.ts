@@ -115,8 +115,15 @@ export class Ledger {
     const response = new Promise((resolve) => {
       instance.process.input(1, () => {
         const call = new ClientCall((result) => resolve(instance.isServing ? result : null));
-        if (instance.isServing) send(instance.member!.services, call);
-        else resolve(null);
+        if (!instance.isServing) return resolve(null);
+        const { services, parts } = instance.member!;
+        try {
+          send(services, call);
+        } catch (error) {
+          // The gate in front of a real member's services does the same.
+          if (!parts.corruption.contain(error)) throw error;
+          resolve(null);
+        }
       });
     });
     return (await this.#stage.within(CALL_TIMEOUT_MS, response)) ?? null;
