@@ -535,6 +535,8 @@ export class Operator {
     const [first, ...others] = site.machines;
     const hasLearner = () => site.leader()?.member?.node.raft.configuration.learners.length === 1;
     await this.#awaitBase();
+    const names = () => [...site.bucket!.files.store.objects.keys()];
+    const earlier = new Set(names());
     site.swapDisk(first!, null);
     await this.#until(hasLearner, SETTLE_MS, FAST_POLL_MS);
     if (!hasLearner() || first!.instance?.member !== null) return;
@@ -546,7 +548,11 @@ export class Operator {
     for (const machine of others) site.swapDisk(machine, null);
     this.#faults.destroyOldDisks();
     this.#deploy();
-    await this.#expectWake();
+    // If the lost disk had the only copy of some entries, the stop may have come before the base after that gap.
+    const added = names().filter((name) => !earlier.has(name));
+    const hasGap = added.some((name) => name.startsWith("timelines/"));
+    if (hasGap && !added.some((name) => name.includes("/base/"))) await this.#wake(false);
+    else await this.#expectWake();
   }
 
   async #expectWake(): Promise<void> {
