@@ -69,3 +69,29 @@ test("a leader begins no timeline if another one has begun it since its search",
   expect(await log.files.timelines()).toHaveLength(1);
   expect(await fixture.archived()).toBe(2);
 });
+
+test("a leader that was replaced during its search begins no timeline", async () => {
+  const fixture = new ArchiveFixture();
+  const { log } = fixture;
+  const member = Object.assign(new ArchivingMember(log), { isLeading: true });
+  spyOn(member, "read").mockImplementationOnce((after, bytesMax) => {
+    member.isLeading = false;
+    return member.read(after, bytesMax);
+  });
+  fixture.write(member);
+  await log.advance(5000);
+  expect(await log.files.timelines()).toEqual([]);
+});
+
+test("a stop completes a first base that has later entries than the stop", async () => {
+  const fixture = new ArchiveFixture();
+  const { log } = fixture;
+  const member = Object.assign(new ArchivingMember(log), { isLeading: true });
+  spyOn(member, "openDatabase").mockImplementationOnce(() => {
+    fixture.write(member);
+    return member.openDatabase();
+  });
+  fixture.write(member);
+  const [loss] = await Promise.all([member.archiver.stop(8000), log.advance(8000)]);
+  expect(loss).toBeNull();
+});

@@ -37,7 +37,7 @@ export class LogSteps {
     if (!this.#isPrepared) await archive.prepare();
     this.#isPrepared = true;
     if (writer.position === null) await this.#acquire();
-    const target = Math.min(source.committed(), state.stop?.index ?? Number.POSITIVE_INFINITY);
+    const target = Math.min(source.committed(), this.#lastIndexToWrite());
     while (!state.isOver && !ownership.isYielding()) {
       const isRequired = state.isObjectRequired;
       // A base waits for the log up to its last entry, which was applied already.
@@ -48,6 +48,12 @@ export class LogSteps {
       onProgress();
     }
     if (state.stop !== null) await this.#seal(state.stop);
+  }
+
+  /** At a stop, the log ends with the stop's entry, unless a base was taken after it and waits for more. */
+  #lastIndexToWrite(): number {
+    const { state, maintenance } = this.#parts;
+    return Math.max(state.stop?.index ?? Number.POSITIVE_INFINITY, maintenance.bases.index);
   }
 
   async #acquire(): Promise<void> {
@@ -95,7 +101,11 @@ export class LogSteps {
       if (writer.position === null) await writer.locate(true);
       while (
         !state.isOver &&
-        (await writer.write({ limit: stop.index, isWaiting: false, mayBeAhead: true }))
+        (await writer.write({
+          limit: this.#lastIndexToWrite(),
+          isWaiting: false,
+          mayBeAhead: true,
+        }))
       );
       // The leader may be stopping, too, and the log is of no use if the archive was emptied.
       const timeline = writer.position?.timeline;

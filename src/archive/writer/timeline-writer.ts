@@ -403,6 +403,8 @@ export class TimelineWriter {
       parentEpoch: previous?.epoch ?? 0,
       hasChanges: isChanged,
     };
+    // A leader that was paused during its search may have been replaced, and its successor has the log.
+    if (!source.isAlone() && !source.leads()) return false;
     if (!(await archive.createTimeline(timeline, begun))) return false;
     this.position = startOfTimeline(timeline, begun);
     this.isOwner = source.isAlone();
