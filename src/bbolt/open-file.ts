@@ -59,6 +59,7 @@ export function readMetas(file: DiskFile): [Meta | string, Meta | string] {
  */
 export function isUnfinishedCreation(file: DiskFile, pageBytes: number): boolean {
   const size = file.sizeBytes();
+  if (size === 0) return true;
   if (size > FIRST_PAGES * pageBytes) return false;
   const bytes = new Uint8Array(2 * pageBytes);
   try {
