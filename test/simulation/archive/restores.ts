@@ -292,7 +292,8 @@ export class RestoreChecks {
     // A write with a wrong time is dated by the next timestamp, which a second wrong clock may put before the probe.
     const later = (errorsOf(write).length > 0 && atMs < write.beginMs ? instances : [])
       .flatMap(clockErrorsOf)
-      .filter(({ fromMs, offsetMs }) => write.beginMs < fromMs && fromMs + offsetMs <= atMs);
+      .filter(({ toMs }) => write.beginMs < toMs)
+      .filter(({ fromMs, offsetMs }) => Math.max(fromMs, write.beginMs) + offsetMs <= atMs);
     const isHidden = (error: ClockError): boolean =>
       !witnesses.some((other) => isContradicted(error, other) && errorsOf(other).length === 0);
     return ![...errorsOf(write), ...earlier, ...later].some(isHidden);

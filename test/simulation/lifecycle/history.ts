@@ -39,6 +39,8 @@ export class History extends Ledger {
   /** Keys that every member must have, with the revisions at which clients have seen them. */
   readonly required = new Map<string, number>();
   attempt: Attempt | null = null;
+  /** Whether the last restore has warned that the archive does not have it yet. */
+  isRestoreUnarchived = false;
   /** The state that the last restore has replaced. */
   undo: Source | null = null;
   readonly #stage: Stage;

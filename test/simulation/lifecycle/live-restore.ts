@@ -77,6 +77,8 @@ export async function restoreLive(
       // Without an archive, or with a warning, an accepted loss may still include the restore.
       attempt.outcome = "restored";
       attempt.isArchived = status.hasArchive && status.warnings.length === 0;
+      for (const warning of status.warnings) stage.world.note(`restore warns: ${warning}`);
+      history.isRestoreUnarchived = status.hasArchive && !attempt.isArchived;
       stage.count(`restored: ${source?.kind ?? "snapshot"}`);
       return null;
     }

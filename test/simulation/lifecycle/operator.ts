@@ -98,6 +98,9 @@ export class Operator {
       hasRestore: this.#random.chance(0.5),
     }));
     for (const { disturbance, hasRestore, source: kind } of this.#script ?? rounds) {
+      // The operator heeds the warning, because a crash could otherwise undo a restore that clients have seen.
+      if (this.#history.isRestoreUnarchived) await this.#sources.awaitArchiving();
+      this.#history.isRestoreUnarchived = false;
       if (this.#site.bucket !== null && this.#random.chance(0.3)) await this.#sources.markPoint();
       const source = hasRestore ? await this.#sources.choose(kind) : null;
       if (hasRestore && this.#random.chance(0.15)) await this.#killRestoreCommand(source);

@@ -25,14 +25,14 @@ export class Sources {
   /** Records the state of a settled cluster, and waits until the archive has passed it. */
   async markPoint(): Promise<void> {
     const { stage } = this.#site;
-    await this.#awaitArchiving();
+    await this.awaitArchiving();
     this.isQuiet = true;
     await stage.sleep(QUIET_MS);
     const [instance] = this.#site.serving();
     const point = instance && (await this.#history.readPoint(instance));
     await stage.sleep(QUIET_MS);
     this.isQuiet = false;
-    await this.#awaitArchiving();
+    await this.awaitArchiving();
     if (point) this.#points.push(point);
   }
 
@@ -45,7 +45,7 @@ export class Sources {
     const chosen = kind ?? random.pick(kinds);
     if (chosen === "snapshot") return null;
     if (chosen === "undo") {
-      await this.#awaitArchiving();
+      await this.awaitArchiving();
       return undo;
     }
     while (this.#points.length === 0) await this.markPoint();
@@ -53,7 +53,7 @@ export class Sources {
     return { kind: chosen, moment: chosen === "time" ? { wallMs } : { revision }, keys };
   }
 
-  async #awaitArchiving(): Promise<void> {
+  async awaitArchiving(): Promise<void> {
     const { stage } = this.#site;
     const untilMs = stage.nowMs + ARCHIVING_MS_MAX;
     let key: string | null = null;
