@@ -1,7 +1,7 @@
 /**
- * Makes a member of a cluster accept no entries while its log is about to fill the disk. The log is released only after a
- * snapshot, and once the archive has it, so a burst can outrun that. A follower then falls behind, and a leader holds
- * proposals back. The wait is limited, because it cannot help if something else has filled the disk.
+ * Makes a member of a cluster accept no entries while its log is about to fill the disk. The log is released only
+ * after a snapshot, and once the archive has it, so a burst can outrun that. A follower then falls behind, and a leader
+ * holds proposals back. The wait is limited, because it cannot help if something else has filled the disk.
  */
 import type { Clock } from "../../io/index.ts";
 import type { FreeSpace } from "./free-space.ts";

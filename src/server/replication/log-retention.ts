@@ -21,8 +21,8 @@ export const LOG_RETENTION: LogRetentionLimits = {
 };
 
 /**
- * Number of the entries for returning members that stay in memory if the others can be read from disk. Entries that live
- * for longer than a few seconds need a full garbage collection, which pauses the member.
+ * Number of the entries for returning members that stay in memory if the others can be read from disk. Entries that
+ * live for longer than a few seconds need a full garbage collection, which pauses the member.
  */
 export const LOADED_CATCHUP_ENTRIES = 32;
 

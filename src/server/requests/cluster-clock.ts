@@ -220,7 +220,7 @@ export class ClusterClock {
   }
 }
 
-/** Returns whether a response was so slow that it only widens the bounds of a recent sample. It would delay expiries. */
+/** Returns whether a slow response only widens the bounds of a recent sample, which would delay expiries. */
 function isLessPrecise(sample: Sample, previous: Sample | undefined): boolean {
   if (previous === undefined || previous.round <= sample.round - SAMPLE_ROUNDS) return false;
   const isSlow = sample.highMs - sample.lowMs > 2 * STEP_MS;
