@@ -224,7 +224,9 @@ describeLong("the life of an embedded member", () => {
   test.skipIf(!canMount)(
     "a member keeps no descriptor of its program, and needs no /tmp",
     async () => {
-      const script = `exec 200>job.lock; mount --bind . /mnt && cd /mnt && mount -t tmpfs -o ro none /tmp && exec "$@"`;
+      // The repository may be in /tmp, so that stays readable.
+      const readOnlyTmp = "mount --bind /tmp /tmp && mount -o remount,bind,ro /tmp";
+      const script = `exec 200>job.lock; mount --bind . /mnt && cd /mnt && ${readOnlyTmp} && exec "$@"`;
       const code = `import { open } from "cairn-kv"; import { execSync } from "node:child_process";
       const kv = await open("lone");
       console.log(execSync("cat lone/member/endpoint; ls -l /proc/$(pgrep -P " + process.pid + " -x cairn)/fd").toString());
