@@ -1,5 +1,7 @@
 /** Deploys a cluster, acts on it while clients write, and checks after each action that it settles. */
+
 import { promoteTimeline } from "../../../src/archive/index.ts";
+import { endOfTimeline } from "../../../src/archive/timeline/timeline-end.ts";
 import {
   FORMER_MEMBER,
   RECOVERY_REJECTED,
@@ -535,8 +537,6 @@ export class Operator {
     const [first, ...others] = site.machines;
     const hasLearner = () => site.leader()?.member?.node.raft.configuration.learners.length === 1;
     await this.#awaitBase();
-    const names = () => [...site.bucket!.files.store.objects.keys()];
-    const earlier = new Set(names());
     site.swapDisk(first!, null);
     await this.#until(hasLearner, SETTLE_MS, FAST_POLL_MS);
     if (!hasLearner() || first!.instance?.member !== null) return;
@@ -544,15 +544,18 @@ export class Operator {
     first!.isDeployed = false;
     first!.instance.kill();
     await this.#stage.sleep(1000);
+    const firstIndex = Math.min(
+      ...site.serving().map(({ member }) => member!.node.storage.firstIndex()),
+    );
     await this.#stopAll();
+    const { files } = site.bucket!;
+    const { last } = await endOfTimeline(files, (await files.timelines()).at(-1)!);
+    // The lost disk may have had the only copy of some entries. The stop then reports a loss.
+    if (Number.isFinite(firstIndex) && last.index + 1 < firstIndex) return this.#wake(false);
     for (const machine of others) site.swapDisk(machine, null);
     this.#faults.destroyOldDisks();
     this.#deploy();
-    // If the lost disk had the only copy of some entries, the stop may have come before the base after that gap.
-    const added = names().filter((name) => !earlier.has(name));
-    const hasGap = added.some((name) => name.startsWith("timelines/"));
-    if (hasGap && !added.some((name) => name.includes("/base/"))) await this.#wake(false);
-    else await this.#expectWake();
+    await this.#expectWake();
   }
 
   async #expectWake(): Promise<void> {
