@@ -39,3 +39,49 @@ test("pages show numbers as Go does and leave empty families out", () => {
   expect(() => add("b", 1)).toThrow("registered twice");
   expect(() => add("bad name", 1)).toThrow("bad metric name");
 });
+
+test("a page shows every change since the previous one", () => {
+  const histogram = new Histogram([1]);
+  const steps = [
+    () => [{ labels: ["a"], value: 1 }],
+    () => [{ labels: ["a"], value: 2 }],
+    () => [{ labels: ["b"], value: 2 }],
+    () => [
+      { labels: ["a"], value: 2 },
+      { labels: ["b"], value: 2 },
+    ],
+    () => [],
+    () => [{ labels: ["b"], value: histogram }],
+    () => {
+      // This changes the count, but not the sum.
+      histogram.observe(0);
+      return [{ labels: ["b"], value: histogram }];
+    },
+    () => [{ labels: ["b"], value: new Histogram([2]) }],
+  ];
+  let samples = [];
+  const createRegistry = () => {
+    const registry = new MetricsRegistry();
+    registry.add({ name: "m", kind: "gauge", help: "", labelNames: ["l"], collect: () => samples });
+    return registry;
+  };
+  const registry = createRegistry();
+  for (const step of steps) {
+    samples = step();
+    expect(registry.render()).toBe(createRegistry().render());
+  }
+});
+
+test("pages that are rendered at the same time keep their own labels", () => {
+  const registry = new MetricsRegistry();
+  const collectFor = (labels) => () => labels.map((label) => ({ labels: [label], value: 1 }));
+  const collect = collectFor(["secret1", "secret2", "secret3"]);
+  registry.add({ name: "m", kind: "gauge", help: "", labelNames: ["l"], collect });
+  const whole = registry.render();
+  const paused = registry.texts();
+  const start = `${paused.next().value}${paused.next().value}`;
+  const hidden = registry.texts((family) => ({ ...family, collect: collectFor(["#1"]) }));
+  expect([...hidden].join("")).toEndWith('gauge\nm{l="#1"} 1\n');
+  expect(start + [...paused].join("")).toBe(whole);
+  expect(registry.render()).toBe(whole);
+});

@@ -130,18 +130,37 @@ export interface Family {
 
 const NAME = /^[a-zA-Z_:][a-zA-Z0-9_:]*$/;
 
+/** The text of a sample on the previous page, and what it was rendered from. */
+interface RenderedSample extends Sample {
+  /** Number of observations, if the value is a histogram. */
+  readonly count: number;
+  readonly text: string;
+}
+
+interface RegisteredFamily {
+  readonly family: Family;
+  readonly heading: string;
+  /** Most series do not change between two scrapes, so their text is reused. */
+  readonly rendered: RenderedSample[];
+}
+
 export class MetricsRegistry {
-  readonly #families = new Map<string, Family>();
+  /** Families in the order of their names. */
+  readonly #families: RegisteredFamily[] = [];
 
   add(family: Family): void {
-    assert(NAME.test(family.name), `bad metric name ${family.name}`);
-    assert(!this.#families.has(family.name), `metric ${family.name} is registered twice`);
-    this.#families.set(family.name, family);
+    const { name, kind } = family;
+    assert(NAME.test(name), `bad metric name ${name}`);
+    const before = this.#families.findLastIndex((each) => each.family.name <= name);
+    assert(this.#families[before]?.family.name !== name, `metric ${name} is registered twice`);
+    const help = family.help.replaceAll("\\", "\\\\").replaceAll("\n", "\\n");
+    const heading = `# HELP ${name} ${help}\n# TYPE ${name} ${kind}\n`;
+    this.#families.splice(before + 1, 0, { family, heading, rendered: [] });
   }
 
   /** Returns the families in the order of their names. */
   families(): Family[] {
-    return [...this.#families.keys()].sort().map((name) => this.#families.get(name)!);
+    return this.#families.map(({ family }) => family);
   }
 
   /** Returns the page, with families in the order of their names. */
@@ -151,26 +170,41 @@ export class MetricsRegistry {
 
   /**
    * Yields the page in pieces, one for each sample, so that the caller can pause between them.
-   * `view` may replace a family for this page.
+   * `view` may replace the samples of a family for this page.
    */
   *texts(view: (family: Family) => Family = (family) => family): Generator<string, void> {
-    for (const family of this.families()) yield* renderFamily(view(family));
+    for (const { family, heading, rendered } of this.#families) {
+      const shown = view(family);
+      let index = 0;
+      for (const sample of shown.collect()) {
+        let latest = rendered[index];
+        if (latest === undefined || !isUnchanged(latest, sample)) {
+          latest = renderSample(shown, sample);
+          rendered[index] = latest;
+        }
+        yield index++ === 0 ? heading + latest.text : latest.text;
+      }
+      rendered.length = index;
+    }
   }
 }
 
-function* renderFamily(family: Family): Generator<string, void> {
-  const help = family.help.replaceAll("\\", "\\\\").replaceAll("\n", "\\n");
-  let heading = `# HELP ${family.name} ${help}\n# TYPE ${family.name} ${family.kind}\n`;
-  for (const { labels, value } of family.collect()) {
-    assert(labels.length === family.labelNames.length, `labels of ${family.name}`);
-    const pairs = family.labelNames.map((name, i) => `${name}="${escapeLabel(labels[i]!)}"`);
-    const lines =
-      typeof value === "number"
-        ? line(family.name, pairs, value)
-        : renderHistogram(family.name, pairs, value);
-    yield heading + lines;
-    heading = "";
-  }
+function isUnchanged(rendered: RenderedSample, { labels, value }: Sample): boolean {
+  if (rendered.value !== value) return false;
+  if (typeof value !== "number" && rendered.count !== value.count) return false;
+  if (rendered.labels === labels) return true;
+  return (
+    rendered.labels.length === labels.length &&
+    rendered.labels.every((label, i) => label === labels[i])
+  );
+}
+
+function renderSample({ name, labelNames }: Family, { labels, value }: Sample): RenderedSample {
+  assert(labels.length === labelNames.length, `labels of ${name}`);
+  const pairs = labelNames.map((label, i) => `${label}="${escapeLabel(labels[i]!)}"`);
+  return typeof value === "number"
+    ? { labels, value, count: 0, text: line(name, pairs, value) }
+    : { labels, value, count: value.count, text: renderHistogram(name, pairs, value) };
 }
 
 function renderHistogram(name: string, pairs: readonly string[], histogram: Histogram): string {

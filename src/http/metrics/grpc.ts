@@ -56,18 +56,27 @@ export function addGrpcFamilies(
       help,
       labelNames: METHOD_LABELS,
       collect: () =>
-        shown(methods, counts).map(({ labels, index }) => ({ labels, value: values[index] ?? 0 })),
+        methods
+          .filter((method) => isShown(method, counts))
+          .map(({ labels, index }) => ({ labels, value: values[index] ?? 0 })),
     });
   };
   perMethod("grpc_server_started_total", "Calls started.", counts.started);
   perMethod("grpc_server_msg_received_total", "Messages received.", counts.messagesReceived);
   perMethod("grpc_server_msg_sent_total", "Messages sent.", counts.messagesSent);
+  // These are most of the page's series, so their labels are built only once.
+  const handledLabels = methods.map(({ labels }) =>
+    GRPC_CODE_NAMES.map((code) => [code, ...labels]),
+  );
   registry.add({
     name: "grpc_server_handled_total",
     kind: "counter",
     help: "Completed calls, by status code.",
     labelNames: ["grpc_code", ...METHOD_LABELS],
-    collect: () => shown(methods, counts).flatMap((method) => handledSamples(method, counts)),
+    collect: () =>
+      methods.flatMap((method, i) =>
+        isShown(method, counts) ? handledSamples(method, handledLabels[i]!, counts) : [],
+      ),
   });
   addBytes(registry, "received", () => counts.receivedBytes);
   addBytes(registry, "sent", () => counts.sentBytes);
@@ -109,16 +118,18 @@ function countedMethods(counts: GrpcCallCounts): CountedMethod[] {
   return methods;
 }
 
-function shown(methods: readonly CountedMethod[], counts: GrpcCallCounts): CountedMethod[] {
-  return methods.filter(
-    (method) => method.isShownUnused || (counts.started[method.index] ?? 0) > 0,
-  );
+function isShown(method: CountedMethod, counts: GrpcCallCounts): boolean {
+  return method.isShownUnused || (counts.started[method.index] ?? 0) > 0;
 }
 
-function handledSamples({ labels, index }: CountedMethod, counts: GrpcCallCounts): Sample[] {
-  return GRPC_CODE_NAMES.map((code, number) => ({
-    labels: [code, ...labels],
-    value: counts.handled[index * GRPC_CODE_NAMES.length + number] ?? 0,
+function handledSamples(
+  { index }: CountedMethod,
+  labelsByCode: readonly (readonly string[])[],
+  counts: GrpcCallCounts,
+): Sample[] {
+  return labelsByCode.map((labels, code) => ({
+    labels,
+    value: counts.handled[index * GRPC_CODE_NAMES.length + code] ?? 0,
   }));
 }
 
