@@ -38,6 +38,11 @@ export const START_ENVIRONMENT: Readonly<Record<string, string>> = {
    */
   BUN_GC_TIMER_INTERVAL: "10000",
   /**
+   * Share of the CPU time that the runtime spends on extra young collections, for each megabyte
+   * that it expects to free. With the default of 0.0025, a light load is paused every three seconds.
+   */
+  BUN_JSC_percentCPUPerMBForEdenTimer: "0.0001",
+  /**
    * Seconds with little growth of the heap after which the runtime starts a full collection, and
    * discards code that has not run lately. With the default of 10, it takes a member with a light load
    * for idle, and pauses it about once a minute.
