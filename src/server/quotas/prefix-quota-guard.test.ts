@@ -310,3 +310,13 @@ test("through leases that end, restarts and full prefixes, totals stay right and
     world.stop();
   });
 });
+
+test("prefixes that are not UTF-8 have distinct names in the metrics", () => {
+  const world = new QuotaWorld().start();
+  for (const prefix of [Uint8Array.of(47, 0xfe), Uint8Array.of(47, 0xff), utf8('/"é\ufffd')]) {
+    world.member.services.settings.prefixQuotaSet({ prefix, limit_bytes: 100 }, newTestCall());
+    world.run();
+  }
+  const names = world.member.edge.sample().prefixQuotas.map(({ prefix }) => prefix);
+  expect(names.toSorted()).toEqual(['"/\\xfe"', '"/\\xff"', '/"é\ufffd']);
+});
