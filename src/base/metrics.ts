@@ -140,7 +140,7 @@ interface RenderedSample extends Sample {
 interface RegisteredFamily {
   readonly family: Family;
   readonly heading: string;
-  /** Most series do not change between two scrapes, so their text is reused. */
+  /** Cache of the formatted samples from the previous scrape, most of which stay the same. */
   readonly rendered: RenderedSample[];
 }
 
