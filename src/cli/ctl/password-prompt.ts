@@ -33,7 +33,7 @@ export async function askPassword(io: CommandIo, prompt: string): Promise<string
 
 /** Reads a line without a prompt; "" at the end of the input. */
 export async function readPasswordLine(io: CommandIo): Promise<string> {
-  return ((await readerOf(io.stdin).line()) ?? "").replace(/\r$/, "");
+  return (await readerOf(io.stdin).answer()).replace(/\r$/, "");
 }
 
 async function readHidden({ stdin }: CommandIo, suspend: () => void): Promise<string> {

@@ -34,7 +34,7 @@ export class InputReader {
 
   /**
    * Reads a line and strips its line feed. Returns null at the end of the input; an unfinished last
-   * line is dropped.
+   * line stays unread.
    */
   async line(): Promise<string | null> {
     for (;;) {
@@ -46,6 +46,11 @@ export class InputReader {
       }
       if (!(await this.#more())) return null;
     }
+  }
+
+  /** Reads the answer to a prompt, which ends at a line feed or at the end of the input. */
+  async answer(): Promise<string> {
+    return (await this.line()) ?? argumentOfBytes(await this.all());
   }
 
   /** Reads everything up to the end of the input. */

@@ -122,7 +122,7 @@ function fail(message: string): never {
 
 async function confirm({ io }: UtilityContext): Promise<void> {
   io.stderr.write("Recover the quorum? [y/N] ");
-  const line = (await readerOf(io.stdin).line()) ?? "";
+  const line = await readerOf(io.stdin).answer();
   if (!/^y(es)?$/i.test(line.trim())) fail("the recovery was canceled; nothing was changed");
 }
 

@@ -185,7 +185,7 @@ class Restore {
     const { stdin, stderr } = this.#session.context.io;
     if (!stdin.isTTY) fail(`${UNCHANGED}; to restore without a terminal, add --yes`);
     stderr.write("Restore the cluster? [y/N] ");
-    const line = (await readerOf(stdin).line()) ?? "";
+    const line = await readerOf(stdin).answer();
     if (!/^y(es)?$/i.test(line.trim())) fail(`the restore was canceled; ${UNCHANGED}`);
     // The cluster abandons a restore that has waited too long.
     this.#show(await this.#client.request("GET", this.#path));
