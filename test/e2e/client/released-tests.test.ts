@@ -54,15 +54,15 @@ const RELEASES = [
     outdated: "invalid call (?:5|12) is rejected",
     edits: [...EDITS, ["increment.test.ts", "calls.push(", `${REJECT_TTL} calls.push(`]],
   },
-  {
-    commit: "b3f5018",
+  ...["b3f5018", "f75b1bf"].map((commit) => ({
+    commit,
     entryPoints: ["index.ts"],
     scenarios: "test/e2e/client/scenarios.ts",
     // These tests run a member in their own process, which must be today's.
     edits: ["../../api/index.ts", "../../server/testing/member-world.ts", "../index.ts"].map(
       (specifier) => importToday("ttl.test.ts", specifier),
     ),
-  },
+  })),
 ];
 
 const root = mkdtempSync(join(tmpdir(), "cairn-released-tests-"));
@@ -81,6 +81,7 @@ function writeRelease(commit: string, entryPoints: readonly string[], directory:
     writeFileSync(join(directory, "src", "client", "public", name), text);
   }
   const paths = {
+    "cairn-kv": [today("embed/main.ts")],
     "cairn-kv/client": [today("public/index.ts")],
     "cairn-kv/member": [today("embed/index.ts")],
     "cairn-kv/testing": [today("embed/testing/index.ts")],

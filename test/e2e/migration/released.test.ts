@@ -1,7 +1,7 @@
 // What releases stored opens whole. The directories are in test/support/fixtures/released, with a README.
 
 import { afterAll, describe, expect, test } from "bun:test";
-import { cpSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { cpSync, existsSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
 import { cairnCommand } from "../../support/cairn-command.ts";
 import { ManagedCluster } from "../../support/cluster/managed-cluster.ts";
@@ -37,7 +37,14 @@ async function readStore(...flags) {
 }
 
 /** Starts a member, and returns what clients can see of its store, and the log of its start. */
-async function readMember(...flags) {
+function readMember(...flags) {
+  return withMember(flags, async (endpoint, member) => ({
+    content: await contentOf(endpoint),
+    log: member.log(),
+  }));
+}
+
+async function withMember(flags, read) {
   const endpoint = `127.0.0.1:${await freePort()}`;
   const member = await start([
     "--name=m1",
@@ -47,7 +54,7 @@ async function readMember(...flags) {
     ...flags,
   ]);
   try {
-    return { content: await contentOf(endpoint), log: member.log() };
+    return await read(endpoint, member);
   } finally {
     member.signal("SIGTERM");
     await member.ended;
@@ -99,7 +106,16 @@ const CHECKS = {
 
   restored: (directory, expected) => checkDiskAndArchive(directory, expected("restored-content")),
 
-  expiring: (directory, expected) => checkDiskAndArchive(directory, expected("expiring-content")),
+  async expiring(directory, expected, release) {
+    await checkDiskAndArchive(directory, expected("expiring-content"));
+    if (!existsSync(join(FIXTURES, release, "expiring-deadlines.json"))) return;
+    await withMember([`--data-dir=${directory}/disk/m1`], async (endpoint) => {
+      for (const [key, deadlines] of Object.entries(expected("expiring-deadlines"))) {
+        const history = await (await fetch(`http://${endpoint}/kv/${key}?history`)).text();
+        expect(history.match(/(?<="expiresAt": ?")[^"]+/g)).toEqual(deadlines);
+      }
+    });
+  },
 
   async diverged(directory, expected) {
     const { place, key } = expected("diverged-replay");
@@ -160,7 +176,7 @@ describe("a store of a release opens whole", () => {
       expect(Bun.spawnSync(["tar", "-C", directory, "-xzf", packed]).exitCode).toBe(0);
       const expected = (file) =>
         JSON.parse(readFileSync(join(FIXTURES, dirname(name), `${file}.json`), "utf8"));
-      await CHECKS[basename(name)](directory, expected);
+      await CHECKS[basename(name)](directory, expected, dirname(name));
     });
   }
 });
