@@ -20,7 +20,7 @@ import { membershipToEtcd } from "./member-change.ts";
 import { fieldOfKind, HEADER_FIELD } from "./requests.ts";
 
 const BYTES = 2;
-const WITHOUT_MEANING: ReadonlySet<number> = new Set([
+export const WITHOUT_MEANING: ReadonlySet<number> = new Set([
   CommandKind.clusterVersionSet,
   CommandKind.settingSet,
   CommandKind.prefixQuotaSet,

@@ -16,7 +16,7 @@ const RESTORED_INDEX_MAX = 16;
 const PAGES_MAX = 64;
 const PAGE_BYTES = 64 * 1024;
 
-const HOUSEKEEPING: readonly number[] = [
+export const HOUSEKEEPING: readonly number[] = [
   CommandKind.compaction,
   CommandKind.leaseCheckpoint,
   CommandKind.deadlineUpdate,

@@ -70,7 +70,7 @@ const GROWTH: Readonly<Record<keyof typeof CommandKind, Growth>> = {
   clockStep: NONE,
 };
 
-const BY_KIND: Growth[] = [];
+export const BY_KIND: Growth[] = [];
 for (const [name, kind] of Object.entries(CommandKind)) {
   BY_KIND[kind] = GROWTH[name as keyof typeof CommandKind];
 }

@@ -83,7 +83,7 @@ const errUnknownSupport = new EtcdError(
   "etcdserver: cannot check whether all members support idempotency keys",
 );
 
-const OWN_COMMANDS: readonly number[] = [
+export const OWN_COMMANDS: readonly number[] = [
   CommandKind.memberAttributesSet,
   CommandKind.clusterVersionSet,
   CommandKind.leaseCheckpoint,

@@ -24,7 +24,7 @@ import { originOf } from "./proposer.ts";
 const FIRST_SECOND = Date.UTC(2020) / 1000;
 /** Largest step back that is waited out. Recording a step rules out a rollback to release 0.4.0. */
 const SMALL_STEP_SECONDS_MAX = 5;
-const MARK_KINDS: readonly number[] = [
+export const MARK_KINDS: readonly number[] = [
   CommandKind.leaseCheckpoint,
   CommandKind.deadlineUpdate,
   CommandKind.clockStep,
