@@ -2,25 +2,21 @@
  * Newest kind of replicated command that each release can apply. With this number a program tells
  * whether it is too old for a state.
  *
- * The rows of released versions never change. The first new command after a release adds a row for
- * the working version, and a release without new commands has no row. Anything else that an older
- * program would pass over needs a new command, too.
+ * A release without new commands is not listed. Anything else that an older program would pass over
+ * needs a new command, too.
  */
+import { COMMAND_ROWS } from "./command-table.ts";
+
 export interface Release {
   readonly newestCommand: number;
   /** Version to install. */
   readonly version: string;
 }
 
-export const FIRST_RELEASE: Release = { newestCommand: 10, version: "0.1.0" };
-const RELEASES: readonly Release[] = [
-  FIRST_RELEASE,
-  { newestCommand: 25, version: "0.2.0" },
-  { newestCommand: 26, version: "0.3.0" },
-  { newestCommand: 31, version: "0.4.0" },
-  { newestCommand: 35, version: "0.5.0" },
-  { newestCommand: 36, version: "0.6.0" },
-];
+const RELEASES: readonly Release[] = COMMAND_ROWS.filter(
+  ({ firstRelease }, at) => firstRelease !== COMMAND_ROWS[at + 1]?.firstRelease,
+).map(({ kind, firstRelease }) => ({ newestCommand: kind, version: firstRelease }));
+export const FIRST_RELEASE = RELEASES[0]!;
 /** First release that applies every command that this program applies. */
 export const OWN_RELEASE = RELEASES.at(-1)!;
 

@@ -3,33 +3,20 @@
  * effect. Some commands lose theirs on purpose: what etcd does not have, what would raise the cluster's
  * version above the one that starts from the log, and checkpoints of leases.
  */
+
 import { encoded, ProtoWriter } from "../api/index.ts";
 import { EMPTY_BYTES } from "../base/bytes.ts";
+import { commandRow } from "../base/command-table.ts";
 import { ENTRY_MEMBERSHIP } from "../base/entry-kind.ts";
 import type { Entry } from "../raft/index.ts";
 import { MEMBER_ITSELF, ROOT } from "../state/auth/index.ts";
-import {
-  type Command,
-  CommandKind,
-  decodeCommand,
-  decodeMembershipEntry,
-} from "../state/machine/index.ts";
+import { type Command, decodeCommand, decodeMembershipEntry } from "../state/machine/index.ts";
 import { EtcdProblem } from "./etcd-problem.ts";
 import { EntryType, type EtcdEntry, encodeRequestHeader } from "./generated/messages.ts";
 import { membershipToEtcd } from "./member-change.ts";
 import { fieldOfKind, HEADER_FIELD } from "./requests.ts";
 
 const BYTES = 2;
-export const WITHOUT_MEANING: ReadonlySet<number> = new Set([
-  CommandKind.clusterVersionSet,
-  CommandKind.settingSet,
-  CommandKind.prefixQuotaSet,
-  CommandKind.clusterSizeSet,
-  CommandKind.compactWhenFullSet,
-  CommandKind.clockStep,
-  // A member of etcd that makes no checkpoints would go by this one for good.
-  CommandKind.leaseCheckpoint,
-]);
 
 /** Throws EtcdProblem where the entry is none that cairn writes. */
 export function entryToEtcd({ term, index, kind, data }: Entry): EtcdEntry {
@@ -46,7 +33,7 @@ export function entryToEtcd({ term, index, kind, data }: Entry): EtcdEntry {
 function requestOf(index: number, data: Uint8Array): Uint8Array {
   const command = decodeCommand(data);
   // etcd has no such settings, and raises the cluster's version by itself.
-  if (command !== null && WITHOUT_MEANING.has(command.kind)) return EMPTY_BYTES;
+  if (command !== null && commandRow(command.kind)?.exportAs === "omitted") return EMPTY_BYTES;
   const field = command === null ? undefined : fieldOfKind(command.kind);
   if (command === null || field === undefined || command.startMs > 0) {
     throw new EtcdProblem(`entry ${index} contains a command that etcd does not support`);

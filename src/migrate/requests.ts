@@ -2,56 +2,18 @@
  * The fields of etcd's InternalRaftRequest: which command of cairn each one is. The request inside is
  * the same protobuf message in both logs.
  */
-import { CommandKind } from "../state/machine/index.ts";
+import { COMMAND_ROWS, commandRow } from "../base/command-table.ts";
 
 export const HEADER_FIELD = 100;
 
-const KIND_BY_FIELD: ReadonlyMap<number, number> = new Map([
-  [4, CommandKind.put],
-  [5, CommandKind.deleteRange],
-  [6, CommandKind.txn],
-  [7, CommandKind.compaction],
-  [8, CommandKind.leaseGrant],
-  [9, CommandKind.leaseRevoke],
-  [10, CommandKind.alarm],
-  [11, CommandKind.leaseCheckpoint],
-  [1000, CommandKind.authEnable],
-  [1011, CommandKind.authDisable],
-  [1012, CommandKind.authenticate],
-  [1100, CommandKind.authUserAdd],
-  [1101, CommandKind.authUserDelete],
-  [1103, CommandKind.authUserChangePassword],
-  [1104, CommandKind.authUserGrantRole],
-  [1105, CommandKind.authUserRevokeRole],
-  [1200, CommandKind.authRoleAdd],
-  [1201, CommandKind.authRoleDelete],
-  [1203, CommandKind.authRoleGrantPermission],
-  [1204, CommandKind.authRoleRevokePermission],
-  [1300, CommandKind.clusterVersionSet],
-  [1301, CommandKind.memberAttributesSet],
-  [1302, CommandKind.downgradeInfoSet],
-]);
+const KIND_BY_FIELD: ReadonlyMap<number, number> = new Map(
+  COMMAND_ROWS.flatMap(({ kind, inEtcd }) => (inEtcd === null ? [] : [[inEtcd.field, kind]])),
+);
 
-/**
- * Requests that etcd applies without a check of the user. It checks the permissions for any other
- * request again.
- */
-const FOR_ANYBODY: ReadonlySet<number> = new Set<number>([
-  CommandKind.compaction,
-  CommandKind.leaseGrant,
-  CommandKind.alarm,
-  CommandKind.leaseCheckpoint,
-  CommandKind.authenticate,
-  CommandKind.clusterVersionSet,
-  CommandKind.memberAttributesSet,
-  CommandKind.downgradeInfoSet,
-]);
-
+/** Returns whether etcd applies a request without checking its user. */
 export function isForAnybody(kind: number): boolean {
-  return FOR_ANYBODY.has(kind);
+  return commandRow(kind)?.inEtcd?.checksUser === false;
 }
-
-const FIELD_BY_KIND = new Map([...KIND_BY_FIELD].map(([field, kind]) => [kind, field]));
 
 /** A test of downgrades, the one request that version 3.5 does not know. */
 const FIRST_SINCE_36 = 9900;
@@ -69,7 +31,7 @@ export function kindOfField(field: number): number | undefined {
 }
 
 export function fieldOfKind(kind: number): number | undefined {
-  return FIELD_BY_KIND.get(kind);
+  return commandRow(kind)?.inEtcd?.field;
 }
 
 export function isWithoutEffect(field: number): boolean {

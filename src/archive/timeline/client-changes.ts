@@ -2,6 +2,7 @@
  * Finds the changes that clients made in a log. Starts, stops, elections, compactions and expiring leases do not
  * count, because a cluster that nobody uses has them, too.
  */
+import { commandRow } from "../../base/command-table.ts";
 import { ENTRY_COMMAND } from "../../base/entry-kind.ts";
 import type { Entry } from "../../raft/index.ts";
 import { CommandKind, decodeCommand } from "../../state/machine/index.ts";
@@ -15,18 +16,6 @@ const RESTORED_INDEX_MAX = 16;
 /** Maximum number of pages of a member's log that are searched for a change. */
 const PAGES_MAX = 64;
 const PAGE_BYTES = 64 * 1024;
-
-export const HOUSEKEEPING: readonly number[] = [
-  CommandKind.compaction,
-  CommandKind.leaseCheckpoint,
-  CommandKind.deadlineUpdate,
-  CommandKind.boundedExpiry,
-  CommandKind.clockStep,
-  CommandKind.alarm,
-  CommandKind.clusterVersionSet,
-  CommandKind.memberAttributesSet,
-  CommandKind.authenticate,
-];
 
 /** The time of a change by two clocks: that of the member and that of the store. */
 export interface ChangeTime {
@@ -142,7 +131,7 @@ async function summarize<Summary>(
 
 function isChange({ kind, data }: Entry): boolean {
   const command = kind === ENTRY_COMMAND && data.length > 0 ? decodeCommand(data) : null;
-  if (command === null || HOUSEKEEPING.includes(command.kind)) return false;
+  if (command === null || commandRow(command.kind)?.isHousekeeping) return false;
   // No client waits for the revocation of an expired lease.
   return command.kind !== CommandKind.leaseRevoke || command.requestId !== 0;
 }

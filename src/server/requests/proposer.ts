@@ -2,6 +2,7 @@
  * Proposes the commands of all services. It checks the limits, proposes the command and waits for
  * the reply, to whose header it adds the ids and the term.
  */
+
 import {
   type CallContext,
   EtcdError,
@@ -16,6 +17,7 @@ import {
   type ResponseHeaderInit,
   type TxnRequest,
 } from "../../api/index.ts";
+import { commandRow } from "../../base/command-table.ts";
 import { ENTRY_COMMAND } from "../../raft/index.ts";
 import { type Identity, MEMBER_ITSELF } from "../../state/auth/index.ts";
 import {
@@ -82,15 +84,6 @@ const errUnknownSupport = new EtcdError(
   GrpcCode.Unavailable,
   "etcdserver: cannot check whether all members support idempotency keys",
 );
-
-export const OWN_COMMANDS: readonly number[] = [
-  CommandKind.memberAttributesSet,
-  CommandKind.clusterVersionSet,
-  CommandKind.leaseCheckpoint,
-  CommandKind.deadlineUpdate,
-  CommandKind.boundedExpiry,
-  CommandKind.deadlineWrite,
-];
 
 export class Proposer {
   readonly #parts: ProposerParts;
@@ -262,8 +255,7 @@ export class Proposer {
   #refusal(kind: number, requestBytes: number, isExpiry: boolean = false): EtcdError | null {
     const { node, loop, stateMachine, requestBytesMax, prefersRevocations } = this.#parts;
     if (this.#stopping) return errStopped;
-    // The member could not even start under a very low limit if that applied to its own commands.
-    if (requestBytes > requestBytesMax && !OWN_COMMANDS.includes(kind)) return errRequestTooLarge;
+    if (requestBytes > requestBytesMax && commandRow(kind)?.hasSizeLimit) return errRequestTooLarge;
     const gap = node.commit() - stateMachine.appliedIndex();
     const isPreferred = prefersRevocations && kind === CommandKind.leaseRevoke;
     const gapMax = isPreferred ? REVOCATION_GAP_MAX : COMMIT_APPLY_GAP_MAX;

@@ -6,11 +6,13 @@
  * earlier than the previous one, it would change the times of earlier writes. So after a step back of the clock, the
  * leader either repeats the previous second or records the step with the command `clockStep`.
  */
+
 import {
   decodeLeaseCheckpointRequest,
   encoded,
   encodeLeaseCheckpointRequest,
 } from "../../api/index.ts";
+import { commandRow } from "../../base/command-table.ts";
 import type { WriteTimes } from "../../mvcc/index.ts";
 import { ENTRY_COMMAND } from "../../raft/index.ts";
 import { MEMBER_ITSELF } from "../../state/auth/index.ts";
@@ -24,11 +26,6 @@ import { originOf } from "./proposer.ts";
 const FIRST_SECOND = Date.UTC(2020) / 1000;
 /** Largest step back that is waited out. Recording a step rules out a rollback to release 0.4.0. */
 const SMALL_STEP_SECONDS_MAX = 5;
-export const MARK_KINDS: readonly number[] = [
-  CommandKind.leaseCheckpoint,
-  CommandKind.deadlineUpdate,
-  CommandKind.clockStep,
-];
 
 export interface SecondMarksParts {
   readonly clusterClock: Pick<ClusterClock, "nowMs">;
@@ -80,7 +77,7 @@ export class SecondMarks {
     if (node.appliedIndex() + 1 < node.storage.firstLoadedIndex()) return null;
     for (let index = node.lastIndex(); index > node.appliedIndex(); index--) {
       const { kind, data } = node.entriesFrom(index, 0)[0]!;
-      if (kind !== ENTRY_COMMAND || !MARK_KINDS.includes(kindOf(data))) continue;
+      if (kind !== ENTRY_COMMAND || !commandRow(kindOf(data))?.isTimeMark) continue;
       const { second } = decodeLeaseCheckpointRequest(decodeCommand(data)!.request);
       if (second > 0) return second;
     }

@@ -1,6 +1,7 @@
 /**
  * Refuses commands that active alarms forbid. Alarms are replicated, so all members decide alike.
  */
+
 import {
   AlarmType,
   decodeTxnRequest,
@@ -9,19 +10,10 @@ import {
   errNoSpace,
   type TxnRequest,
 } from "../../api/index.ts";
+import { commandRow } from "../../base/command-table.ts";
 import type { Alarms } from "../cluster/index.ts";
 import { type Command, CommandKind } from "./command.ts";
 import { txnCost } from "./request-checks.ts";
-
-const NOT_ON_CORRUPT_DATA: ReadonlySet<number> = new Set([
-  CommandKind.put,
-  CommandKind.deleteRange,
-  CommandKind.txn,
-  CommandKind.compaction,
-  CommandKind.leaseGrant,
-  CommandKind.leaseRevoke,
-  CommandKind.deadlineGrant,
-]);
 
 /** `txn` is the request of a transaction, if the caller has decoded it already. */
 export function alarmGate(alarms: Alarms, command: Command, txn?: TxnRequest): EtcdError | null {
@@ -32,7 +24,7 @@ export function alarmGate(alarms: Alarms, command: Command, txn?: TxnRequest): E
 }
 
 export function refuseOnCorruptData({ kind }: Command): EtcdError | null {
-  return NOT_ON_CORRUPT_DATA.has(kind) ? errCorrupt : null;
+  return commandRow(kind)?.rejectedUnder.includes("CORRUPT") ? errCorrupt : null;
 }
 
 /**
@@ -44,9 +36,9 @@ export function refuseOnFullDisk(
   takesSpace: (request: TxnRequest) => boolean,
   decoded?: TxnRequest,
 ): EtcdError | null {
-  const { put, txn, leaseGrant, deadlineGrant } = CommandKind;
-  if (kind === txn) return takesSpace(decoded ?? decodeTxnRequest(request)) ? errNoSpace : null;
-  return kind === put || kind === leaseGrant || kind === deadlineGrant ? errNoSpace : null;
+  if (!commandRow(kind)?.rejectedUnder.includes("NOSPACE")) return null;
+  if (kind !== CommandKind.txn) return errNoSpace;
+  return takesSpace(decoded ?? decodeTxnRequest(request)) ? errNoSpace : null;
 }
 
 export function takesSpace(request: TxnRequest): boolean {

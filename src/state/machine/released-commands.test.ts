@@ -1,13 +1,8 @@
 import { expect, test } from "bun:test";
 import { AlarmType, encoded, encodeTxnRequest } from "../../api/index.ts";
-import { HOUSEKEEPING } from "../../archive/timeline/client-changes.ts";
 import { utf8 } from "../../base/bytes.ts";
+import { COMMAND_ROWS, commandRow } from "../../base/command-table.ts";
 import { releaseWith } from "../../base/releases.ts";
-import { WITHOUT_MEANING } from "../../migrate/entry-to-etcd.ts";
-import { fieldOfKind, isForAnybody } from "../../migrate/requests.ts";
-import { BY_KIND } from "../../server/memory/command-growth.ts";
-import { OWN_COMMANDS } from "../../server/requests/proposer.ts";
-import { MARK_KINDS } from "../../server/requests/second-marks.ts";
 import { alarmGate } from "./alarm-gate.ts";
 import { COMMAND_NAMES, CommandKind } from "./command.ts";
 
@@ -48,8 +43,10 @@ const RELEASED = `
 33 boundedExpiry LeaseCheckpoint 0.5.0 housekeeping any-size
 34 clockStep ClockStep 0.5.0 housekeeping time omitted
 35 compactWhenFullSet CompactWhenFullSet 0.5.0 omitted
-36 deadlineWrite DeadlineWrite 0.6.0 any-size
-`;
+36 deadlineWrite DeadlineWrite 0.6.0 housekeeping any-size
+`
+  .trim()
+  .split("\n");
 
 const request = encoded(encodeTxnRequest, { success: [{ request_put: { key: utf8("k") } }] });
 
@@ -57,19 +54,27 @@ function describeCommand([key, kind]) {
   const alarms = ["CORRUPT", "NOSPACE"].filter((name) =>
     alarmGate({ isActive: (type) => type === AlarmType[name] }, { kind, request }),
   );
+  const row = commandRow(kind);
   const rules = [
-    BY_KIND[kind] && "memory",
-    HOUSEKEEPING.includes(kind) && "housekeeping",
-    OWN_COMMANDS.includes(kind) && "any-size",
-    MARK_KINDS.includes(kind) && "time",
-    fieldOfKind(kind) && `etcd=${fieldOfKind(kind)}`,
-    isForAnybody(kind) && "any-user",
-    WITHOUT_MEANING.has(kind) && "omitted",
+    row.memoryCheck === "proposer" && "memory",
+    row.isHousekeeping && "housekeeping",
+    !row.hasSizeLimit && "any-size",
+    row.isTimeMark && "time",
+    row.inEtcd && `etcd=${row.inEtcd.field}`,
+    row.inEtcd?.checksUser === false && "any-user",
+    row.exportAs === "omitted" && "omitted",
   ].filter(Boolean);
   return [kind, key, COMMAND_NAMES[kind], releaseWith(kind).version, ...alarms, ...rules].join(" ");
 }
 
 test("released commands keep their rules", () => {
-  const lines = RELEASED.trim().split("\n");
-  expect(Object.entries(CommandKind).slice(0, lines.length).map(describeCommand)).toEqual(lines);
+  const released = Object.entries(CommandKind).slice(0, RELEASED.length);
+  expect(released.map(describeCommand)).toEqual(RELEASED);
+});
+
+test("a new command takes the next number, and does not claim a release that lacks it", () => {
+  expect(COMMAND_ROWS.map(({ kind }) => kind)).toEqual(COMMAND_ROWS.map((_, at) => at + 1));
+  for (const { firstRelease } of COMMAND_ROWS.slice(RELEASED.length)) {
+    expect(Bun.semver.order(firstRelease, commandRow(RELEASED.length).firstRelease)).toBe(1);
+  }
 });
