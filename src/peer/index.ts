@@ -8,6 +8,7 @@ export { PEER_LIMITS } from "./connection/peer-services.ts";
 export { type Dial, DialFailure, type Dialing, type PeerSocket } from "./connection/peer-socket.ts";
 export { hostField, parsePeerUrl } from "./connection/peer-url.ts";
 export type {
+  Lane,
   PeerAddress,
   PeerAnswer,
   PeerEvents,
@@ -25,3 +26,4 @@ export { PEER_PATH } from "./wire/hello.ts";
 export { parseResponseHead, requestHead } from "./wire/http-head.ts";
 export type { LeaseSettings } from "./wire/lease-settings.ts";
 export { leaseObstacle, NEVER_MET } from "./wire/lease-settings.ts";
+export { laneOf, messageBytes } from "./wire/message-codec.ts";

@@ -14,6 +14,12 @@ export interface PeerAddress {
   readonly peerUrls: readonly string[];
 }
 
+/**
+ * Class of a message or request. Urgent ones are small, and never wait behind bulk data. There is
+ * no order between the two lanes.
+ */
+export type Lane = "urgent" | "bulk";
+
 /** The message with which raft announces a snapshot. The state itself is sent separately. */
 export type SnapshotMessage = Extract<Message, { kind: "snapshot" }>;
 
@@ -81,7 +87,10 @@ export interface PeerEvents {
    * connections stayed open during that time. Reported once per outage.
    */
   down?(member: bigint, connected: readonly bigint[]): void;
-  /** A connection to `member` was opened. It handles a request that is made now before any message. */
+  /**
+   * One of the connections to `member` was opened. The member handles an urgent request that is
+   * made now before any message on that connection.
+   */
   connected?(member: bigint): void;
   /** Called before a snapshot is received. Returns null to refuse the transfer. */
   beginSnapshot(transfer: SnapshotTransfer): SnapshotSink | null;
@@ -120,13 +129,17 @@ export interface PeerTransport {
     source: SnapshotSource,
     done: (arrived: boolean) => void,
   ): void;
-  /** Asks another member. `done` gets null if there is no connection, or no answer in time. */
+  /**
+   * Asks another member. `done` gets null if there is no connection, or no answer in time. The
+   * lane is urgent by default, and must be bulk if the request or its response can be large.
+   */
   request(
     to: bigint,
     name: string,
     body: Uint8Array,
     timeoutMs: number,
     done: (answer: PeerAnswer | null) => void,
+    lane?: Lane,
   ): void;
   /** The monotonic time in milliseconds at which the member was connected. NaN while it is not. */
   activeSinceMs(member: bigint): number;

@@ -33,9 +33,7 @@ export interface ConnectionServices {
   readonly bodyBytesMax: number;
 }
 
-/**
- * A write ends with the frame that reaches this size. A heartbeat may have to wait for one write.
- */
+/** A write ends with the frame that reaches this size. */
 const WRITE_BYTES = 256 * 1024;
 /** Writes after which other connections get their turn. */
 const WRITES_PER_FLUSH = 8;
@@ -59,6 +57,7 @@ export class PeerConnection {
   receivedBytes = 0;
   /** The number of checks since something was received. See `isSilentFor`. */
   #silentChecks = 0;
+  #hasSentSinceCheck = true;
 
   constructor(
     services: ConnectionServices,
@@ -125,15 +124,26 @@ export class PeerConnection {
     return true;
   }
 
-  ping(nowMs: number): void {
+  /** Sends a ping. Without a time, its pong does not measure the round trip. */
+  ping(nowMs: number = Number.NaN): void {
     this.offerFrame(timeFrame(FRAME_PING, nowMs), true);
   }
 
   /**
-   * Returns whether nothing came during the last `checks` checks. It counts checks instead of time:
-   * after a pause of the whole process, bytes that came meanwhile are read before the next check.
+   * Shows the other member that its bytes are arriving, if nothing else has since the last check. On
+   * a slow link, its own pings wait behind its data, so it would take the connection for dead.
+   */
+  #acknowledgeProgress(): void {
+    if (this.#silentChecks === 0 && !this.#hasSentSinceCheck) this.ping();
+    this.#hasSentSinceCheck = false;
+  }
+
+  /**
+   * Runs the periodic check. Returns whether nothing came during the last `checks` checks. It counts checks
+   * instead of time: after a pause of the whole process, bytes that came meanwhile are read before the next check.
    */
   isSilentFor(checks: number): boolean {
+    this.#acknowledgeProgress();
     return this.#silentChecks++ >= checks;
   }
 
@@ -203,6 +213,7 @@ export class PeerConnection {
     assert(length > 0, "an empty write");
     const isTaken = writeDirectly(this.#socket, writer.bytes, undefined, length);
     this.sentBytes += length;
+    this.#hasSentSinceCheck = true;
     if (this.#socket.writableLength > 0 || writer.bytes.length > KEPT_BYTES_MAX) {
       // Either the socket still reads from this buffer, or the buffer is too large to keep.
       this.#writer = new FrameWriter();

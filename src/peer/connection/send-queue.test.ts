@@ -3,7 +3,7 @@ import { expect, test } from "bun:test";
 import fc from "fast-check";
 import { runs } from "../../io/testing/test-seed.ts";
 import { arbitraryMessage } from "../testing/arbitrary-message.ts";
-import { isBulk, messageBytes } from "../wire/message-codec.ts";
+import { laneOf, messageBytes } from "../wire/message-codec.ts";
 import { SendQueue } from "./send-queue.ts";
 
 const LIMITS = { bulkMessagesMax: 5, bulkBytesMax: 2000, urgentMessagesMax: 4 };
@@ -30,7 +30,7 @@ test("SendQueue keeps each lane's order and its bounds", () => {
           const expected = lanes[0]!.shift() ?? lanes[1]!.shift();
           expect(queue.take() === (expected?.item ?? null)).toBe(true);
         } else {
-          const isUrgent = step.kind === "frame" ? step.urgent : !isBulk(step.message);
+          const isUrgent = step.kind === "frame" ? step.urgent : laneOf(step.message) === "urgent";
           const item = step.kind === "frame" ? new Uint8Array(step.bytes) : step.message;
           const bytes = step.kind === "frame" ? step.bytes : messageBytes(step.message);
           const expected = fits(isUrgent, bytes);

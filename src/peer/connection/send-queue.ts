@@ -1,14 +1,13 @@
 /**
- * The messages that wait for one member, in two lanes. Short messages (heartbeats, votes, answers
- * to appends, pings) leave before long ones (appends, proposals, requests and their answers). So a
- * heartbeat waits only for what the socket already has. Each lane keeps its order, because an
- * append that overtakes another one would be rejected.
+ * The messages that wait for one connection, in two lanes. Urgent messages leave before bulk data,
+ * so even without a connection of their own, they wait only for what the socket already has. Each
+ * lane keeps its order, because an append that overtakes another one would be rejected.
  *
  * Messages wait as raft made them and are encoded when they leave. Until then they share their
  * entries with the log. Each lane is bounded, and a message that does not fit is refused. Pure.
  */
 import type { Message } from "../../raft/index.ts";
-import { isBulk, messageBytes } from "../wire/message-codec.ts";
+import { laneOf, messageBytes } from "../wire/message-codec.ts";
 
 /** A message, or a frame that is already encoded. */
 export type Queued = Message | Uint8Array;
@@ -43,7 +42,8 @@ export class SendQueue {
   /** Adds a message. Returns false if there is no room. */
   offer(message: Message): boolean {
     const bytes = messageBytes(message);
-    return isBulk(message) ? this.#offerBulk(message, bytes) : this.#offerUrgent(message, bytes);
+    if (laneOf(message) === "urgent") return this.#offerUrgent(message, bytes);
+    return this.#offerBulk(message, bytes);
   }
 
   offerFrame(frame: Uint8Array, isUrgent: boolean): boolean {

@@ -11,6 +11,10 @@ import { type Dial, DialFailure } from "../connection/peer-socket.ts";
 import { type PeerLimits, SocketPeerTransport } from "../index.ts";
 import { CLUSTER, TEST_LEASE } from "./test-members.ts";
 
+/** Calls `fire` once `bytes` have crossed the connection. */
+type Carry = (fire: () => void, bytes?: number) => void;
+const PACKET_BYTES = 16_384;
+
 type Listener = (...values: never[]) => void;
 
 /** One end of a connection. */
@@ -19,23 +23,25 @@ export class SimSocket implements PeerSocket {
   destroyed = false;
   /** Listeners for bytes that arrive; the transport's own by default. */
   readonly #listeners = new Map<string, Listener[]>();
-  readonly #after: (fire: () => void) => void;
+  readonly #after: Carry;
   #other: SimSocket | null = null;
 
-  constructor(after: (fire: () => void) => void) {
+  constructor(after: Carry) {
     this.#after = after;
   }
 
-  static pair(after: (fire: () => void) => void): [SimSocket, SimSocket] {
-    const [a, b] = [new SimSocket(after), new SimSocket(after)];
+  static pair(forth: Carry, back: Carry = forth): [SimSocket, SimSocket] {
+    const [a, b] = [new SimSocket(forth), new SimSocket(back)];
     a.#other = b;
     b.#other = a;
     return [a, b];
   }
 
   write(bytes: Uint8Array): boolean {
-    const copy = bytes.slice();
-    this.#after(() => this.#other!.#emit("data", copy));
+    for (let at = 0; at < bytes.length; at += PACKET_BYTES) {
+      const packet = bytes.slice(at, at + PACKET_BYTES);
+      this.#after(() => this.#other!.#emit("data", packet), packet.length);
+    }
     return true;
   }
 
@@ -81,9 +87,13 @@ export class SimNetwork {
   readonly clock = new SimClock();
   readonly members = new Map<string, SimPeer>();
   latencyMs = 1;
+  /** Speed of each connection in each direction. Its buffer takes any number of bytes. */
+  bytesPerMs = Number.POSITIVE_INFINITY;
+  /** If set, every handshake offers only this protocol, like that of an older release. */
+  protocol: number | null = null;
   /** Asked for every dial. */
   fate: (url: string) => Fate = () => "open";
-  #connections: { readonly url: string; readonly socket: SimSocket }[] = [];
+  connections: { readonly url: string; readonly socket: SimSocket }[] = [];
   readonly dials: { readonly url: string; readonly atMs: number; isCancelled: boolean }[] = [];
 
   readonly dial: Dial = (url, _timeoutMs, done) => {
@@ -107,8 +117,8 @@ export class SimNetwork {
 
   /** Resets the open connections that were dialed to these URLs, or all of them. */
   breakConnections(...urls: string[]): void {
-    const broken = this.#connections.filter(({ url }) => urls.length === 0 || urls.includes(url));
-    this.#connections = this.#connections.filter((each) => !broken.includes(each));
+    const broken = this.connections.filter(({ url }) => urls.length === 0 || urls.includes(url));
+    this.connections = this.connections.filter((each) => !broken.includes(each));
     for (const { socket } of broken) socket.reset();
   }
 
@@ -131,10 +141,18 @@ export class SimNetwork {
     return this.clock.monotonicMs() - startMs;
   }
 
+  #direction(): Carry {
+    let busyUntilMs = 0;
+    return (fire, bytes = 0) => {
+      const nowMs = this.clock.monotonicMs();
+      busyUntilMs = Math.max(busyUntilMs, nowMs) + bytes / this.bytesPerMs;
+      this.clock.setTimer(busyUntilMs - nowMs + this.latencyMs, fire);
+    };
+  }
+
   #connect(url: string): SimSocket {
-    const after = (fire: () => void) => void this.clock.setTimer(this.latencyMs, fire);
-    const [near, far] = SimSocket.pair(after);
-    this.#connections.push({ url, socket: near });
+    const [near, far] = SimSocket.pair(this.#direction(), this.#direction());
+    this.connections.push({ url, socket: near });
     let head = "";
     let isAccepted = false;
     far.on("data", (chunk: Uint8Array) => {
@@ -149,6 +167,7 @@ export class SimNetwork {
           return [line.slice(0, colon).toLowerCase(), line.slice(colon + 1).trim()];
         }),
       );
+      if (this.protocol !== null) headers.set("cairn-protocol", `${this.protocol}`);
       const request = { headers, peerAddress: "127.0.0.1:1" };
       this.members.get(url)?.transport.accept(request, far, new Uint8Array(0));
     });
@@ -164,6 +183,9 @@ export class SimPeer {
   removals = 0;
   readonly downs: { readonly member: bigint; readonly connected: readonly bigint[] }[] = [];
   readonly connects: bigint[] = [];
+  /** Kinds of the messages and names of the requests that have arrived, in order. */
+  readonly arrivals: string[] = [];
+  onConnected = (_member: bigint): void => {};
 
   constructor(
     network: SimNetwork,
@@ -186,12 +208,18 @@ export class SimPeer {
     network.members.set(this.url, this);
     this.transport.identify(id, options.clusterId ?? CLUSTER);
     this.transport.start({
-      receive() {},
+      receive: (messages) => void this.arrivals.push(...messages.map(({ kind }) => kind)),
       unreachable() {},
       down: (member, connected) => void this.downs.push({ member, connected }),
-      connected: (member) => void this.connects.push(member),
+      connected: (member) => {
+        this.connects.push(member);
+        this.onConnected(member);
+      },
       beginSnapshot: () => null,
-      request: (_from, _name, body, respond) => respond({ status: 0, body }),
+      request: (_from, name, body, respond) => {
+        this.arrivals.push(name);
+        respond({ status: 0, body });
+      },
       removed: () => void this.removals++,
     });
   }

@@ -12,6 +12,7 @@ import type { PeerServices } from "../connection/peer-services.ts";
 import type { AgreedSocket } from "../connection/peer-socket.ts";
 import type { PeerAnswer, PeerEvents } from "../port.ts";
 import { FRAME_REQUEST } from "../wire/frame.ts";
+import type { ChannelKind, Hello } from "../wire/hello.ts";
 import { readMessage } from "../wire/message-codec.ts";
 
 /** The status of an answer that comes from this layer, and not from the server. */
@@ -25,6 +26,7 @@ export interface ChannelOwner {
 
 export class IncomingChannel implements ConnectionOwner {
   readonly member: bigint;
+  readonly kind: ChannelKind;
   readonly #services: PeerServices;
   readonly #events: PeerEvents;
   readonly #counters: PeerCounters;
@@ -39,19 +41,24 @@ export class IncomingChannel implements ConnectionOwner {
   #countedBytes = 0;
 
   constructor(
-    member: bigint,
+    { from, channel }: Hello,
     socket: AgreedSocket,
     services: PeerServices,
     events: PeerEvents,
     counters: PeerCounters,
     owner: ChannelOwner,
   ) {
-    this.member = member;
+    this.member = from;
+    this.kind = channel;
     this.#services = services;
     this.#events = events;
     this.#counters = counters;
     this.#owner = owner;
     this.#connection = new PeerConnection(services.connections, socket, this);
+  }
+
+  get isChosen(): boolean {
+    return this.#isChosen;
   }
 
   receive(head: Uint8Array): void {

@@ -58,7 +58,7 @@ export interface AcceptorHost {
   isRemoved(member: bigint): boolean;
   /** Called when another member has connected. False if it is unknown and cannot be dialed. */
   welcome(member: bigint, peerUrls: readonly string[], lease: LeaseSettings | null): boolean;
-  /** The connection for the member's messages has ended. */
+  /** The last connection for the member's messages has ended. */
   left(member: bigint): void;
   countersOf(member: bigint): PeerCounters;
 }
@@ -83,12 +83,11 @@ const FOREIGN_CLUSTERS_MAX = 8;
 
 export class PeerAcceptor implements ChannelOwner {
   readonly #host: AcceptorHost;
-  readonly #channels = new Map<bigint, IncomingChannel>();
   /**
-   * Connections on which nothing came yet, by member, the oldest first. A member that dials makes
-   * several attempts and uses one, so its open channel stays until something comes on another one.
+   * Connections by member, the oldest first. A member that dials makes several attempts and uses
+   * one, so its chosen channel of each kind stays until something comes on another one.
    */
-  readonly #unchosen = new Map<bigint, IncomingChannel[]>();
+  readonly #channels = new Map<bigint, IncomingChannel[]>();
   readonly #receivings = new Map<bigint, SnapshotReceiving>();
   /** The cause that was logged last, for each sender. */
   readonly #logged = new Map<string, string>();
@@ -135,8 +134,8 @@ export class PeerAcceptor implements ChannelOwner {
     const protocol = commonProtocol(hello.protocol);
     socket.write(this.#welcomeHead(protocol));
     const agreed = { socket, protocol };
-    if (hello.channel === "messages") this.#openMessages(hello.from, agreed, head);
-    else this.#receivingOf(hello.from).accept(agreed, head);
+    if (hello.channel === "snapshot") this.#receivingOf(hello.from).accept(agreed, head);
+    else this.#openMessages(hello, agreed, head);
   }
 
   foreignClusterIds(): bigint[] {
@@ -145,12 +144,11 @@ export class PeerAcceptor implements ChannelOwner {
   }
 
   has(member: bigint): boolean {
-    return this.#channels.has(member) || this.#unchosen.has(member);
+    return this.#channels.has(member);
   }
 
   check(): void {
-    const unchosen = [...this.#unchosen.values()].flat();
-    for (const channel of [...this.#channels.values(), ...unchosen]) channel.check();
+    for (const channel of [...this.#channels.values()].flat()) channel.check();
     for (const receiving of [...this.#receivings.values()]) receiving.check();
   }
 
@@ -159,20 +157,16 @@ export class PeerAcceptor implements ChannelOwner {
    * when it dials again.
    */
   drop(member: bigint): void {
-    this.#channels.get(member)?.end();
+    for (const channel of this.#channelsOf(member)) channel.end();
     this.#channels.delete(member);
-    for (const channel of this.#unchosen.get(member) ?? []) channel.end();
-    this.#unchosen.delete(member);
     this.#receivings.get(member)?.drop();
     this.#receivings.delete(member);
   }
 
   stop(): void {
-    for (const channel of this.#channels.values()) channel.end();
-    for (const channel of [...this.#unchosen.values()].flat()) channel.end();
+    for (const channel of [...this.#channels.values()].flat()) channel.end();
     for (const receiving of this.#receivings.values()) receiving.end();
     this.#channels.clear();
-    this.#unchosen.clear();
     this.#receivings.clear();
   }
 
@@ -190,34 +184,40 @@ export class PeerAcceptor implements ChannelOwner {
     return { ...refusal, status: 503 };
   }
 
-  #openMessages(member: bigint, socket: AgreedSocket, head: Uint8Array): void {
+  #openMessages(hello: Hello, socket: AgreedSocket, head: Uint8Array): void {
     const { services, events } = this.#host;
-    const counters = this.#host.countersOf(member);
-    const channel = new IncomingChannel(member, socket, services, events, counters, this);
-    const unchosen = this.#unchosen.get(member) ?? [];
-    if (unchosen.length >= services.options.limits.dialsMax) unchosen.shift()!.end();
-    this.#unchosen.set(member, [...unchosen, channel]);
+    const counters = this.#host.countersOf(hello.from);
+    const channel = new IncomingChannel(hello, socket, services, events, counters, this);
+    const unchosen = this.#rivalsOf(channel).filter(({ isChosen }) => !isChosen);
+    if (unchosen.length >= services.options.limits.dialsMax) this.#remove(unchosen[0]!);
+    this.#channels.set(hello.from, [...this.#channelsOf(hello.from), channel]);
     channel.receive(head);
   }
 
   channelChosen(channel: IncomingChannel): void {
-    const { member } = channel;
-    this.#forgetUnchosen(channel);
-    this.#channels.get(member)?.end();
-    this.#channels.set(member, channel);
+    for (const rival of this.#rivalsOf(channel)) if (rival.isChosen) this.#remove(rival);
   }
 
   channelEnded(channel: IncomingChannel): void {
-    const { member } = channel;
-    this.#forgetUnchosen(channel);
-    if (this.#channels.get(member) === channel) this.#channels.delete(member);
-    if (!this.has(member)) this.#host.left(member);
+    this.#remove(channel);
+    if (!this.has(channel.member)) this.#host.left(channel.member);
   }
 
-  #forgetUnchosen(channel: IncomingChannel): void {
-    const left = (this.#unchosen.get(channel.member) ?? []).filter((each) => each !== channel);
-    if (left.length === 0) this.#unchosen.delete(channel.member);
-    else this.#unchosen.set(channel.member, left);
+  #channelsOf(member: bigint): readonly IncomingChannel[] {
+    return this.#channels.get(member) ?? [];
+  }
+
+  /** Returns the other channels of the same member and kind. */
+  #rivalsOf(channel: IncomingChannel): IncomingChannel[] {
+    const { member, kind } = channel;
+    return this.#channelsOf(member).filter((each) => each !== channel && each.kind === kind);
+  }
+
+  #remove(channel: IncomingChannel): void {
+    channel.end();
+    const others = this.#channelsOf(channel.member).filter((each) => each !== channel);
+    if (others.length === 0) this.#channels.delete(channel.member);
+    else this.#channels.set(channel.member, others);
   }
 
   #receivingOf(member: bigint): SnapshotReceiving {

@@ -1,6 +1,6 @@
 /**
- * Keeps one outgoing connection to one other member, and sends messages and requests on it. When
- * the connection ends, the link dials again. Without a connection, messages are dropped, and raft
+ * Keeps the outgoing connections to one other member, and sends messages and requests on them. When
+ * they end, the link dials again. Without a connection, messages are dropped, and raft
  * sends them again.
  *
  *   idle -> dialing -> connected -> waiting -> dialing ...    and `end` from every state
@@ -15,26 +15,21 @@ import {
   readAnswer,
   requestFrame,
 } from "../connection/outstanding-requests.ts";
-import { type ConnectionOwner, PeerConnection } from "../connection/peer-connection.ts";
 import { PeerCounters } from "../connection/peer-counters.ts";
 import type { PeerServices } from "../connection/peer-services.ts";
 import { backoffMsMaxAfter } from "../connection/peer-services.ts";
-import type { PeerAnswer } from "../port.ts";
+import type { Lane, PeerAnswer } from "../port.ts";
 import { FRAME_ANSWER } from "../wire/frame.ts";
 import { hasProposalTerms } from "../wire/hello.ts";
 import { type LeaseSettings, leaseObstacle, NEVER_MET } from "../wire/lease-settings.ts";
+import { laneOf } from "../wire/message-codec.ts";
 import { Outage } from "./outage.ts";
+import { OutgoingChannels, type OutgoingChannelsOwner } from "./outgoing-channels.ts";
 
 /** Most different reasons that are logged until the member is connected again. */
 const LOGGED_REASONS_MAX = 8;
-/**
- * Checks between two pings. Each ping wakes both members twice, which is much of what idle ones do.
- */
-const CHECKS_PER_PING = 2;
-/** Checks of patience below which both ends of a connection need a ping for every check. */
-const PATIENT_CHECKS = 6;
 
-export class PeerLink implements ConnectionOwner {
+export class PeerLink implements OutgoingChannelsOwner {
   readonly member: bigint;
   readonly counters: PeerCounters;
   readonly requests: OutstandingRequests;
@@ -51,9 +46,7 @@ export class PeerLink implements ConnectionOwner {
   readonly #backoff: Backoff;
   #urls: readonly string[];
   #urlIndex = 0;
-  #connection: PeerConnection | null = null;
-  /** Protocol of the latest connection. */
-  #protocol = 0;
+  #channels: OutgoingChannels | null = null;
   #dialing: ChannelRace | null = null;
   #timer: Timer | null = null;
   /** Begins when a connection to or from the member is lost, and ends when this link reconnects. */
@@ -62,11 +55,8 @@ export class PeerLink implements ConnectionOwner {
   #isEnded = false;
   #activeSinceMs = Number.NaN;
   #roundTripMs = Number.NaN;
-  #checks = 0;
   /** The reasons that are in the log already. A member that is away must not fill the log. */
   readonly #loggedReasons = new Set<string>();
-  /** The bytes of the open connection that `counters` include already. */
-  #countedBytes = { sent: 0, received: 0 };
 
   constructor(
     member: bigint,
@@ -89,11 +79,11 @@ export class PeerLink implements ConnectionOwner {
   }
 
   get isActive(): boolean {
-    return this.#connection !== null;
+    return this.#channels !== null;
   }
 
   get checksProposalTerms(): boolean {
-    return this.isActive && hasProposalTerms(this.#protocol);
+    return this.#channels !== null && hasProposalTerms(this.#channels.protocol);
   }
 
   get isDialing(): boolean {
@@ -110,11 +100,11 @@ export class PeerLink implements ConnectionOwner {
   }
 
   get queuedMessages(): number {
-    return this.#connection?.queuedMessages ?? 0;
+    return this.#channels?.total("queuedMessages") ?? 0;
   }
 
   get queuedBytes(): number {
-    return this.#connection?.queuedBytes ?? 0;
+    return this.#channels?.total("queuedBytes") ?? 0;
   }
 
   /** Keeps what the member said about its lease settings when it connected. */
@@ -132,14 +122,14 @@ export class PeerLink implements ConnectionOwner {
   /** The member's own connection to this one has ended. */
   incomingLost(): void {
     this.advertisedUrls = [];
-    if (this.#connection !== null) return;
+    if (this.#channels !== null) return;
     this.#beginOutage();
     if (this.#dialing === null) this.#retryLater("broken");
   }
 
   /** Dials now, unless the member is connected or being dialed. */
   connect(): void {
-    if (this.#isEnded || this.#connection !== null || this.#dialing !== null) return;
+    if (this.#isEnded || this.#channels !== null || this.#dialing !== null) return;
     this.#timer?.cancel();
     this.#dial();
   }
@@ -150,7 +140,7 @@ export class PeerLink implements ConnectionOwner {
     this.#urls = urls;
     this.#urlIndex = 0;
     this.#backoff.reset();
-    if (this.#connection !== null) return;
+    if (this.#channels !== null) return;
     this.#dialing?.cancel();
     this.#dialing = null;
     this.connect();
@@ -158,9 +148,9 @@ export class PeerLink implements ConnectionOwner {
 
   /** Sends a message. Returns false if it was dropped. */
   send(message: Message): boolean {
-    if (this.#connection?.offer(message) === true) return true;
+    if (this.#channels?.connectionFor(laneOf(message)).offer(message) === true) return true;
     this.counters.sendFailures++;
-    if (this.#connection !== null) this.#logDropped(message);
+    if (this.#channels !== null) this.#logDropped(message);
     return false;
   }
 
@@ -180,10 +170,12 @@ export class PeerLink implements ConnectionOwner {
     body: Uint8Array,
     deadlineMs: number,
     done: (answer: PeerAnswer | null) => void,
+    lane: Lane,
   ): boolean {
-    if (this.#connection === null || this.requests.isFull) return false;
+    if (this.#channels === null || this.requests.isFull) return false;
     const id = this.requests.add(deadlineMs, done);
-    if (this.#connection.offerFrame(requestFrame(id, name, body), false)) return true;
+    const frame = requestFrame(id, name, body);
+    if (this.#channels.connectionFor(lane).offerFrame(frame, lane === "urgent")) return true;
     this.requests.forget(id);
     return false;
   }
@@ -193,15 +185,7 @@ export class PeerLink implements ConnectionOwner {
    */
   check(nowMs: number): void {
     this.requests.expire(nowMs);
-    const connection = this.#connection;
-    if (connection === null) return;
-    this.#count();
-    const { silentChecksMax } = this.#services.options.limits;
-    if (connection.isSilentFor(silentChecksMax)) {
-      connection.fail("the member does not respond");
-    } else if (silentChecksMax < PATIENT_CHECKS || ++this.#checks % CHECKS_PER_PING === 0) {
-      connection.ping(nowMs);
-    }
+    this.#channels?.check(nowMs);
   }
 
   /** Ends the link. Messages in the queue still leave. Waiting requests get no answer from here. */
@@ -209,9 +193,8 @@ export class PeerLink implements ConnectionOwner {
     this.#isEnded = true;
     this.#timer?.cancel();
     this.#dialing?.cancel();
-    this.#count();
-    this.#connection?.close();
-    this.#connection = null;
+    this.#channels?.close();
+    this.#channels = null;
     this.#activeSinceMs = Number.NaN;
   }
 
@@ -232,10 +215,10 @@ export class PeerLink implements ConnectionOwner {
   }
 
   onClosed(reason: string): void {
-    this.#count();
+    this.#channels?.close();
     const { clock, limits } = this.#services.options;
     const lastedMs = clock.monotonicMs() - this.#activeSinceMs;
-    this.#connection = null;
+    this.#channels = null;
     this.#activeSinceMs = Number.NaN;
     this.#roundTripMs = Number.NaN;
     this.counters.sendFailures++;
@@ -286,11 +269,8 @@ export class PeerLink implements ConnectionOwner {
     this.#outage = null;
     this.dialError = null;
     this.#loggedReasons.clear();
-    this.#countedBytes = { sent: 0, received: 0 };
     this.#activeSinceMs = this.#services.options.clock.monotonicMs();
-    const connection = new PeerConnection(this.#services.connections, channel, this);
-    this.#connection = connection;
-    this.#protocol = channel.protocol;
+    this.#channels = new OutgoingChannels(this.#services, channel, this);
     this.#logger.info("peer became active", {
       "peer-id": this.member.toString(16),
       "peer-url": url,
@@ -301,22 +281,23 @@ export class PeerLink implements ConnectionOwner {
       "local-member-id": this.#services.memberId.toString(16),
       "remote-peer-id": this.member.toString(16),
     });
-    this.#services.noteConnected(this.member);
-    connection.ping(this.#activeSinceMs);
-    connection.receive(head);
+    this.#channels.start(head);
+  }
+
+  logDialFailure(reason: string): void {
+    const logged = this.#loggedReasons;
+    if (logged.has(reason) || logged.size >= LOGGED_REASONS_MAX) return;
+    logged.add(reason);
+    this.#logger.warn("failed to reach peer", {
+      "local-member-id": this.#services.memberId.toString(16),
+      "peer-id": this.member.toString(16),
+      error: reason,
+    });
   }
 
   #failed(failure: ChannelFailure): void {
     this.dialError = failure.reason;
-    const logged = this.#loggedReasons;
-    if (!logged.has(failure.reason) && logged.size < LOGGED_REASONS_MAX) {
-      logged.add(failure.reason);
-      this.#logger.warn("failed to reach peer", {
-        "local-member-id": this.#services.memberId.toString(16),
-        "peer-id": this.member.toString(16),
-        error: failure.reason,
-      });
-    }
+    this.logDialFailure(failure.reason);
     this.#urlIndex++;
     this.#retryLater(failure.kind);
     if (failure.kind === "removed") this.#services.noteRemoved();
@@ -333,13 +314,5 @@ export class PeerLink implements ConnectionOwner {
       this.#backoff.nextMs(backoffMsMaxAfter(kind, limits));
     this.#timer?.cancel();
     this.#timer = clock.setTimer(pauseMs, () => this.connect());
-  }
-
-  #count(): void {
-    const connection = this.#connection;
-    if (connection === null) return;
-    this.counters.sentBytes += connection.sentBytes - this.#countedBytes.sent;
-    this.counters.receivedBytes += connection.receivedBytes - this.#countedBytes.received;
-    this.#countedBytes = { sent: connection.sentBytes, received: connection.receivedBytes };
   }
 }

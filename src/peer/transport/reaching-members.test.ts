@@ -112,7 +112,8 @@ describe("a connection that breaks", () => {
     network.breakConnections();
     await network.until(() => !a.isConnectedTo(b));
     expect(await network.until(() => areConnected(a, b))).toBeLessThan(10);
-    expect(network.dials.length - before).toBe(2);
+    // Each member dials its main connection and the one for urgent messages.
+    expect(network.dials.length - before).toBe(4);
   });
 
   test("is not dialed without a pause when it keeps breaking", async () => {

@@ -1,6 +1,6 @@
 /**
- * Connects the members over sockets. Each pair of members has one connection each way: a member
- * sends its messages and requests on the connection that it opened, and gets the answers there.
+ * Connects the members over sockets. Each pair of members has two connections each way: a member
+ * sends its messages and requests on the connections that it opened, and gets the answers there.
  * Snapshots have connections of their own. The listener of the peer URLs gives upgrade requests to
  * `accept`.
  *
@@ -28,6 +28,7 @@ import {
 } from "../connection/peer-services.ts";
 import type { Dial, PeerSocket } from "../connection/peer-socket.ts";
 import type {
+  Lane,
   PeerAddress,
   PeerAnswer,
   PeerEvents,
@@ -205,10 +206,12 @@ export class SocketPeerTransport implements PeerTransport, PeerServices, Accepto
     body: Uint8Array,
     timeoutMs: number,
     done: (answer: PeerAnswer | null) => void,
+    lane: Lane = "urgent",
   ): void {
     assert(name.length <= REQUEST_NAME_MAX, `the name of a request: ${name}`);
     const deadlineMs = this.options.clock.monotonicMs() + timeoutMs;
-    if (this.#table.get(to)?.request(name, body, deadlineMs, done) === true) this.#armDeadlines();
+    const link = this.#table.get(to);
+    if (link?.request(name, body, deadlineMs, done, lane) === true) this.#armDeadlines();
     else this.#soon(() => done(null));
   }
 

@@ -16,7 +16,7 @@ import {
   frameOf,
 } from "./frame.ts";
 import { FrameReader } from "./frame-reader.ts";
-import { isBulk, messageBytes, readMessage, writeMessage } from "./message-codec.ts";
+import { laneOf, messageBytes, readMessage, writeMessage } from "./message-codec.ts";
 
 const BODY_BYTES_MAX = 8 * 1024 * 1024;
 
@@ -160,7 +160,7 @@ describe("messages in frames", () => {
     fc.assert(
       fc.property(arbitraryMessage, (message) => {
         const bytes = framesOf([message]).length - FRAME_HEADER_BYTES;
-        if (isBulk(message)) expect(messageBytes(message)).toBe(bytes);
+        if (laneOf(message) === "bulk") expect(messageBytes(message)).toBe(bytes);
       }),
     );
   });

@@ -21,7 +21,7 @@ import { type LeaseSettings, leaseFields, parseLeaseSettings } from "./lease-set
 export const PEER_PATH = "/cairn/peer";
 export const UPGRADE_NAME = "cairn-peer";
 /** The newest protocol of this code. */
-export const PROTOCOL = 3;
+export const PROTOCOL = 4;
 /**
  * The oldest protocol that this code still speaks. A cluster is upgraded one member after the other,
  * so this number and `MIN_CLUSTER_VERSION` stay below every release that users may come from.
@@ -31,10 +31,12 @@ const PROTOCOL_MIN = 1;
 const CHECKED_PROTOCOL = 2;
 /** From this protocol on, a member appends forwarded proposals only in the term that they name. */
 const PROPOSAL_TERM_PROTOCOL = 3;
+/** From this protocol on, a member accepts a second connection for urgent messages. */
+const URGENT_CHANNEL_PROTOCOL = 4;
 /** The oldest server version that may be in one cluster with this one. */
 const MIN_CLUSTER_VERSION = "3.7.0";
 
-export type ChannelKind = "messages" | "snapshot";
+export type ChannelKind = "messages" | "urgent" | "snapshot";
 
 export interface Hello {
   readonly clusterId: bigint;
@@ -104,6 +106,10 @@ export function hasHeaderChecks(protocol: number): boolean {
 
 export function hasProposalTerms(protocol: number): boolean {
   return protocol >= PROPOSAL_TERM_PROTOCOL;
+}
+
+export function hasUrgentChannel(protocol: number): boolean {
+  return protocol >= URGENT_CHANNEL_PROTOCOL;
 }
 
 /** Whether the number in an answer is a protocol that this member offered. */
@@ -178,7 +184,9 @@ export function parseHello(headers: ReadonlyMap<string, string>): Hello | string
   const protocolMin = smallNumber(text("cairn-protocol-min"));
   if (protocol === null || protocolMin === null) return "invalid Cairn-Protocol header";
   const channel = text("cairn-channel");
-  if (channel !== "messages" && channel !== "snapshot") return "unknown Cairn-Channel";
+  if (channel !== "messages" && channel !== "urgent" && channel !== "snapshot") {
+    return "unknown Cairn-Channel";
+  }
   const serverVersion = text("x-server-version");
   const minClusterVersion = text("x-min-cluster-version");
   if (levelOf(serverVersion) === null) return "invalid X-Server-Version header";

@@ -15,6 +15,7 @@
 import { assert } from "../../base/assert.ts";
 import { CborError, type CborValue, decodeCbor, encodeCbor } from "../../base/cbor.ts";
 import type { Entry, Message, Proposal } from "../../raft/index.ts";
+import type { Lane } from "../port.ts";
 import {
   BodyReader,
   FRAME_APPEND,
@@ -40,12 +41,9 @@ const ENTRY_BYTES = 13;
 const PROPOSE_BYTES = 12;
 const PROPOSAL_BYTES = 5;
 
-/**
- * Whether a message may be long. Long messages wait behind each other, and are dropped when the
- * other member is slow.
- */
-export function isBulk(message: Message): message is Append | Propose {
-  return message.kind === "append" || message.kind === "propose";
+/** Returns the lane of a message. Even an empty append is bulk, because appends must keep their order. */
+export function laneOf(message: Message): Lane {
+  return message.kind === "append" || message.kind === "propose" ? "bulk" : "urgent";
 }
 
 /** The approximate size of a message in a frame. */

@@ -38,7 +38,14 @@ function request(
   body: Uint8Array,
 ): Promise<Uint8Array | string> {
   return new Promise((resolve) =>
-    transport.request(peer, name, body, REQUEST_TIMEOUT_MS, (answer) => resolve(bodyOf(answer))),
+    transport.request(
+      peer,
+      name,
+      body,
+      REQUEST_TIMEOUT_MS,
+      (answer) => resolve(bodyOf(answer)),
+      "bulk",
+    ),
   );
 }
 

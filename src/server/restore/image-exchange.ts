@@ -10,7 +10,7 @@
 import { RESTORE_ID } from "../../api/index.ts";
 import { concatBytes, EMPTY_BYTES, utf8, utf8Text } from "../../base/bytes.ts";
 import { attempt, type Clock, type Logger, pause, type Timer } from "../../io/index.ts";
-import type { PeerAnswer, PeerTransport } from "../../peer/index.ts";
+import type { Lane, PeerAnswer, PeerTransport } from "../../peer/index.ts";
 import { hexId } from "../../state/cluster/index.ts";
 import { copyChunks } from "../corruption/copy-chunks.ts";
 import {
@@ -224,7 +224,8 @@ export class ImageExchange {
     ...numbers: number[]
   ): Promise<Uint8Array | string> {
     const body = concatBytes([utf8(id), encodeNumbers(...numbers)]);
-    const response = await requestPeer(this.#parts.transport, member, name, body);
+    const lane = name === "restore-read" ? "bulk" : "urgent";
+    const response = await requestPeer(this.#parts.transport, member, name, body, lane);
     if (response === null) return "it does not respond";
     return response.status === 0 ? response.body : utf8Text(response.body);
   }
@@ -235,11 +236,12 @@ export function requestPeer(
   member: bigint,
   name: string,
   body: Uint8Array,
+  lane?: Lane,
 ): Promise<PeerAnswer | null> {
   return new Promise((resolve) => {
-    transport.request(member, name, body, REQUEST_TIMEOUT_MS, (response) => {
-      // The body may be a view of a socket's buffer.
+    // The body may be a view of a socket's buffer.
+    const done = (response: PeerAnswer | null): void =>
       resolve(response && { status: response.status, body: new Uint8Array(response.body) });
-    });
+    transport.request(member, name, body, REQUEST_TIMEOUT_MS, done, lane);
   });
 }

@@ -111,7 +111,7 @@ export class RestoreCoordinator {
     }
     const line = utf8(`${JSON.stringify({ ...request, chunk: undefined })}\n`);
     const body = request.action === "upload" ? concatBytes([line, request.chunk]) : line;
-    const response = await requestPeer(transport, coordinator, FORWARD_REQUEST, body);
+    const response = await requestPeer(transport, coordinator, FORWARD_REQUEST, body, "bulk");
     if (response?.status === 0) return JSON.parse(utf8Text(response.body)) as RestoreStatus;
     if (response !== null) throw new EtcdError(response.status, utf8Text(response.body));
     const message = `member ${hexId(coordinator)}, which coordinates the restore, does not respond`;

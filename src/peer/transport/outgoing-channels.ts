@@ -1,0 +1,116 @@
+/**
+ * The connections on which this member sends to one other member. Bulk data fills the buffers of the
+ * main connection, including the kernel's, so urgent messages get a second one. They use the main
+ * connection while the second is being dialed, and if the member's release does not accept one.
+ *
+ * Both connections end together. Otherwise heartbeats could keep a leader in office whose entries
+ * no longer reach anybody.
+ */
+import { ChannelRace, type WonChannel } from "../connection/channel-race.ts";
+import { ChannelFailure } from "../connection/open-channel.ts";
+import { type ConnectionOwner, PeerConnection } from "../connection/peer-connection.ts";
+import type { PeerCounters } from "../connection/peer-counters.ts";
+import type { PeerServices } from "../connection/peer-services.ts";
+import type { Lane } from "../port.ts";
+import { hasUrgentChannel } from "../wire/hello.ts";
+
+/**
+ * Checks between two pings. Each ping wakes both members twice, which is much of what idle ones do.
+ */
+const CHECKS_PER_PING = 2;
+/** Checks of patience below which both ends of a connection need a ping for every check. */
+const PATIENT_CHECKS = 6;
+
+/** Receives the events of both connections. It must call `close` when either has ended. */
+export interface OutgoingChannelsOwner extends ConnectionOwner {
+  readonly member: bigint;
+  readonly counters: PeerCounters;
+  logDialFailure(reason: string): void;
+}
+
+export class OutgoingChannels {
+  readonly protocol: number;
+  readonly #services: PeerServices;
+  readonly #owner: OutgoingChannelsOwner;
+  readonly #url: string;
+  readonly #main: PeerConnection;
+  #urgent: PeerConnection | null = null;
+  #dialing: ChannelRace | null = null;
+  #checks = 0;
+  /** The bytes that the owner's counters include already. */
+  #countedBytes = { sent: 0, received: 0 };
+
+  constructor(services: PeerServices, main: WonChannel, owner: OutgoingChannelsOwner) {
+    this.protocol = main.protocol;
+    this.#services = services;
+    this.#owner = owner;
+    this.#url = main.url;
+    this.#main = new PeerConnection(services.connections, main, owner);
+  }
+
+  /** `head` has the bytes that arrived together with the main connection's handshake. */
+  start(head: Uint8Array): void {
+    this.#dialUrgent();
+    this.#begin(this.#main, head);
+  }
+
+  connectionFor(lane: Lane): PeerConnection {
+    return lane === "urgent" ? (this.#urgent ?? this.#main) : this.#main;
+  }
+
+  total(field: "queuedMessages" | "queuedBytes" | "sentBytes" | "receivedBytes"): number {
+    return this.#main[field] + (this.#urgent?.[field] ?? 0);
+  }
+
+  /** Pings the member, and ends the connections if one of them is silent. Called at regular intervals. */
+  check(nowMs: number): void {
+    this.#count();
+    this.#dialUrgent();
+    const { silentChecksMax } = this.#services.options.limits;
+    const silent = [this.#main, this.#urgent].find((each) => each?.isSilentFor(silentChecksMax));
+    if (silent) {
+      silent.fail("the member does not respond");
+    } else if (silentChecksMax < PATIENT_CHECKS || ++this.#checks % CHECKS_PER_PING === 0) {
+      this.connectionFor("urgent").ping(nowMs);
+      // The time that a ping waits behind bulk data is not part of the round trip.
+      if (this.#urgent !== null) this.#main.ping();
+    }
+  }
+
+  /** Ends both connections without calling the owner. */
+  close(): void {
+    this.#count();
+    this.#dialing?.cancel();
+    this.#main.close();
+    this.#urgent?.close();
+  }
+
+  #dialUrgent(): void {
+    if (this.#urgent !== null || this.#dialing !== null || !hasUrgentChannel(this.protocol)) return;
+    const { member } = this.#owner;
+    const target = { member, channel: "urgent" as const, urls: [this.#url], firstUrlIndex: 0 };
+    this.#dialing = new ChannelRace(this.#services, target, (outcome) => {
+      this.#dialing = null;
+      if (outcome instanceof ChannelFailure) {
+        this.#owner.logDialFailure(`connection for urgent messages: ${outcome.reason}`);
+        return;
+      }
+      this.#urgent = new PeerConnection(this.#services.connections, outcome, this.#owner);
+      this.#begin(this.#urgent, outcome.head);
+    });
+  }
+
+  #begin(connection: PeerConnection, head: Uint8Array): void {
+    this.#services.noteConnected(this.#owner.member);
+    connection.ping(this.#services.options.clock.monotonicMs());
+    connection.receive(head);
+  }
+
+  #count(): void {
+    const { counters } = this.#owner;
+    const bytes = { sent: this.total("sentBytes"), received: this.total("receivedBytes") };
+    counters.sentBytes += bytes.sent - this.#countedBytes.sent;
+    counters.receivedBytes += bytes.received - this.#countedBytes.received;
+    this.#countedBytes = bytes;
+  }
+}
