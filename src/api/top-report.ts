@@ -47,6 +47,8 @@ export interface SpaceUse {
 export interface TopReport extends CallUseReport {
   readonly watches: readonly WatchUse[];
   readonly space: readonly SpaceUse[];
+  /** Space of keys and history that `space` does not explain. Members of older releases omit it. */
+  readonly unattributedBytes?: number;
   /** Time over which the growth of prefixes is known, up to an hour. */
   readonly growthSeconds?: number;
 }

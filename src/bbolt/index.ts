@@ -4,6 +4,7 @@ export type { CommitPlan, CommitStep, PageRun } from "./commit-plan.ts";
 export { commitSteps } from "./commit-plan.ts";
 export type { CompactProgress } from "./compact.ts";
 export { TreeCompact } from "./compact.ts";
+export { LeafProbe, type ProbedFile } from "./leaf-probe.ts";
 export { findLostCommit, type LostCommit } from "./lost-commit.ts";
 export { decodeMeta, LABEL_BYTES, META_END } from "./meta.ts";
 export { TailMove } from "./move-tail.ts";

@@ -143,6 +143,13 @@ export class TreeFile {
     return this.#meta.pageCount * this.pageBytes;
   }
 
+  /** Reads bytes without verifying them. Returns false if they begin in a free page, or cannot be read. */
+  readIfInUse(target: Uint8Array, position: number): boolean {
+    const pageId = Math.floor(position / this.pageBytes);
+    if (pageId >= this.#meta.pageCount || this.#freelist.has(pageId)) return false;
+    return this.#file.tryRead(target, position);
+  }
+
   /** Size of free pages and those that wait for readers; 0 in a file that is opened read-only. */
   freeBytes(): number {
     // A commit takes the free tail out of the freelist before the size has become smaller.

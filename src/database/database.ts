@@ -10,6 +10,7 @@ import { assert } from "../base/assert.ts";
 import { runSteps, type Steps } from "../base/budget.ts";
 import {
   type CommitStage,
+  type ProbedFile,
   type TreeDamage,
   TreeFile,
   TreeScrub,
@@ -244,6 +245,16 @@ export class Database extends BatchedBuckets {
 
   inUseBytes(): number {
     return this.tree.sizeBytes() - this.tree.freeBytes();
+  }
+
+  /** Returns the pages for a `LeafProbe`. It pins none of them, and remains usable if the file is replaced. */
+  probedFile(): ProbedFile {
+    const { pageBytes } = this.tree;
+    return {
+      pageBytes,
+      pageCount: this.sizeBytes() / pageBytes,
+      read: (target, position) => this.tree.readIfInUse(target, position),
+    };
   }
 
   /** Number of open snapshots, also those of hashes. */

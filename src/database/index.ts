@@ -1,4 +1,10 @@
-export { type CommitStage, type Cursor, KEY_BYTES_MAX, LONG_RUN_BYTES } from "../bbolt/index.ts";
+export {
+  type CommitStage,
+  type Cursor,
+  KEY_BYTES_MAX,
+  LeafProbe,
+  LONG_RUN_BYTES,
+} from "../bbolt/index.ts";
 export { BackendHash } from "./backend-hash.ts";
 export type { BucketName } from "./buckets.ts";
 export {

@@ -4,34 +4,82 @@ import { utf8 } from "../base/bytes.ts";
 import { openTestDatabase } from "../database/testing/open-test-database.ts";
 import { Store } from "./store.ts";
 
-test("a sample reads few records of deleted keys, however many prefixes they have", () => {
+function openStore() {
   const database = openTestDatabase();
   const store = Store.open({ database, onChanges: () => {} });
-  for (let i = 0; i < 1000; i++) {
-    const change = store.beginTransaction();
-    change.put(utf8(`/jobs/${i}/state`), utf8("done"), 0n);
-    change.end();
-  }
-  const deletion = store.beginTransaction();
-  deletion.deleteRange(utf8("/"), utf8("0"));
-  deletion.end();
-  let reads = 0;
-  const read = database.getRevision.bind(database);
-  database.getRevision = (...revision) => {
-    reads++;
-    // This is what a read from a disk with 3 ms of latency costs.
-    budget.spend(3000);
-    return read(...revision);
+  const change = (apply) => {
+    const transaction = store.beginTransaction();
+    apply(transaction);
+    transaction.end();
   };
-  const sample = store.beginSpaceSample();
-  for (let isOver = false; !isOver; ) {
-    const before = reads;
-    budget.renew();
-    isOver = sample.step();
-    expect(reads - before).toBeLessThanOrEqual(1);
+  const put = (count, keyOf, bytes) => {
+    const value = new Uint8Array(bytes);
+    for (let i = 0; i < count; i++) change((each) => each.put(utf8(keyOf(i)), value, 0n));
+  };
+  const remove = (prefix) => change((each) => each.deleteRange(utf8(prefix), utf8(`${prefix}~`)));
+  const sample = (afterStep = () => {}) => {
+    database.commitNow();
+    const running = store.beginSpaceSample();
+    for (let isOver = false; !isOver; afterStep()) {
+      budget.renew();
+      isOver = running.step();
+    }
+    return running.result();
+  };
+  return { database, put, remove, sample };
+}
+
+test("a few keys that take most of the bytes are found among many small ones", () => {
+  const { put, remove, sample } = openStore();
+  put(25_000, (i) => `/users/${i}`, 10);
+  put(60, () => "/shrunk/key", 100_000);
+  put(1, () => "/shrunk/key", 1);
+  put(4, (i) => `/deleted/${i}`, 1_000_000);
+  remove("/deleted/");
+  put(3000, () => "/busy/key", 950);
+  put(1, () => "/large/key", 1_000_000);
+  const expected = [
+    ["/shrunk/", 6e6, 1],
+    ["/deleted/", 4e6, 0],
+    ["/busy/", 3e6, 1],
+    ["/users/", 1.8e6, 25_000],
+    ["/large/", 1e6, 1],
+  ];
+  const found = sample();
+  expect(found.map(({ prefix }) => prefix)).toEqual(expected.map(([prefix]) => prefix));
+  for (const [at, [, bytes, keys]] of expected.entries()) {
+    expect(Math.abs(found[at].bytes - bytes)).toBeLessThan(0.1 * bytes);
+    expect(Math.abs(found[at].keys - keys)).toBeLessThanOrEqual(2 + 0.02 * keys);
+    expect(found[at].keys === 0).toBe(keys === 0);
   }
-  expect(reads).toBe(200);
-  const prefixes = sample.result();
-  expect(prefixes.length).toBe(1000);
-  expect(prefixes[0]!.share).toBeCloseTo(0.001, 4);
+});
+
+test("the outdated copies of a leaf in free pages do not count", () => {
+  const { database, put, sample } = openStore();
+  const snapshot = database.openSnapshot();
+  for (let i = 0; i < 100; i++) {
+    put(1, () => "/a/key", 50);
+    database.commitNow();
+  }
+  snapshot.close();
+  expect(sample()).toMatchObject([{ bytes: expect.closeTo(10_000, -3), errorBytes: 0 }]);
+});
+
+test("on a slow disk, a sample reads few pages, and one in each step", () => {
+  const { database, put, remove, sample } = openStore();
+  put(1000, (i) => `/jobs/${i}`, 1000);
+  remove("/");
+  database.commitNow();
+  const file = database.probedFile();
+  const readsByStep = [0];
+  const read = (target, position) => {
+    readsByStep[0]++;
+    budget.spend(3000);
+    return file.read(target, position);
+  };
+  database.probedFile = () => ({ ...file, read });
+  const [{ bytes, errorBytes }] = sample(() => readsByStep.unshift(0));
+  expect(Math.max(...readsByStep)).toBe(1);
+  expect(readsByStep.length).toBeLessThan(50);
+  expect(Math.abs(bytes - 1.1e6)).toBeLessThan(errorBytes);
 });

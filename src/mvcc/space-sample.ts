@@ -1,114 +1,164 @@
 /**
- * Estimates which prefixes take the space of a store, from some thousand keys that are spread evenly over all of them.
- * The index knows the sizes of living keys; for some of the deleted ones, an old record is read. Work is done in steps.
+ * Estimates which prefixes take the space of a store, by sampling bytes. The index knows the sizes of the current
+ * values, so large ones are always counted. The history is found by probing pages all over the database file, so it does
+ * not matter how many keys it belongs to, or what has become of them. The work is bounded, and done in steps.
  */
-import { budget } from "../base/budget.ts";
+import { budget, type Steps } from "../base/budget.ts";
 import { latin1Text } from "../base/bytes.ts";
 import { groupLength } from "../base/key-prefix.ts";
+import { isRevisionKey, LeafProbe, revisionKeyMain } from "../database/index.ts";
 import { ROW_OVERHEAD_BYTES } from "./key-index/index.ts";
+import { recordKey } from "./record.ts";
 import type { StoreCore } from "./store-core.ts";
 
 export interface PrefixSpace {
   /** Prefix with a character for each byte; "" for keys without a path. */
   readonly prefix: string;
-  /** Fraction of all bytes, with the history that is not compacted. */
-  readonly share: number;
+  /** Estimated size of the rows, including the history that is not compacted. */
+  readonly bytes: number;
+  /** Amount by which the estimate of the history may be off. */
+  readonly errorBytes: number;
   /** Approximate number of living keys. */
   readonly keys: number;
 }
 
-const KEYS_MAX = 20_000;
-/** Records that are read of deleted keys, of one prefix and in all. The others count as their average. */
-const RECORDS_PER_PREFIX_MAX = 20;
-const RECORDS_MAX = 200;
-/** Budget units for sampling one key. */
+/** Number of current keys that are chosen by their size, and also of those that are chosen evenly. */
+const CHOSEN_KEYS = 10_000;
+/** Maximum number of keys whose size is looked up. */
+const SCANNED_KEYS_MAX = 2_000_000;
+const SCAN_UNITS = 0.05;
 const KEY_UNITS = 2;
+/** Budget for all probes. Waits for the disk count, so a slow disk gives a smaller sample. */
+const PROBE_UNITS_MAX = 100_000;
+/** Minimum cost of a probe of a page that is in use, which limits their number. */
+const LEAF_UNITS = 50;
 /** Maximum number of prefixes in the result. */
 const PREFIXES_MAX = 1000;
 /** The golden ratio. Its multiples modulo 1 are spread evenly, whatever their number is. */
 const GOLDEN = 0.6180339887498949;
 
 class Sum {
-  bytes = 0;
+  liveBytes = 0;
   keys = 0;
-  records = 0;
-  recordBytes = 0;
+  /** History in the probed pages. */
+  probedBytes = 0;
 }
 
 export class SpaceSample {
   readonly #core: () => StoreCore;
   readonly #prefixes = new Map<string, Sum>();
-  #taken = 0;
-  #found = 0;
-  #bytes = 0;
-  /** Records that were read, of all prefixes. */
-  readonly #read = new Sum();
+  readonly #steps: Steps<void> = this.#sample();
+  /** Number of pages that each probed page stands for. */
+  #pagesPerProbe = 1;
+  #pageBytes = 0;
+  /** Budget that this sample has spent before the current step, and the thread's total when that began. */
+  #spentUnits = 0;
+  #stepStart = 0;
 
   constructor(core: () => StoreCore) {
     this.#core = core;
   }
 
-  /**
-   * Looks at keys until the budget is spent. Returns true when the sample is complete. The store must be settled.
-   */
+  /** Continues until the budget is spent. Returns true when the sample is complete. The store must be settled. */
   step(): boolean {
-    const core = this.#core();
-    const limit = core.index.idLimit();
-    const total = Math.min(KEYS_MAX, limit - 1);
-    while (this.#taken < total) {
-      const place =
-        limit - 1 <= KEYS_MAX ? this.#taken : ((this.#taken * GOLDEN) % 1) * (limit - 1);
-      const id = 1 + Math.floor(place);
-      if (core.index.isHeld(id)) this.#add(core, id);
-      this.#taken++;
-      budget.spend(KEY_UNITS);
-      if (budget.isSpent()) break;
-    }
-    return this.#taken >= total;
+    this.#stepStart = budget.total;
+    const { done } = this.#steps.next();
+    this.#spentUnits = this.#units();
+    return done === true;
   }
 
-  /** Returns the largest prefixes, in descending order. The store must be settled. */
+  /** Returns the largest prefixes, in descending order. */
   result(): PrefixSpace[] {
-    const keysEach = this.#core().index.liveCount() / Math.max(1, this.#found);
+    const scale = this.#pagesPerProbe;
+    const bytesOf = (sum: Sum): number => Math.round(sum.liveBytes + sum.probedBytes * scale);
     // Sorting plain numbers first keeps this step short even if every key has a prefix of its own.
-    const sizes = Float64Array.from(this.#prefixes.values(), ({ bytes }) => bytes).sort();
+    const sizes = Float64Array.from(this.#prefixes.values(), bytesOf).sort();
     const bytesMin = sizes.at(-PREFIXES_MAX) ?? 0;
     let tiesLeft = sizes.subarray(-PREFIXES_MAX).filter((bytes) => bytes === bytesMin).length;
     const largest: PrefixSpace[] = [];
-    for (const [prefix, { bytes, keys }] of this.#prefixes) {
+    for (const [prefix, sum] of this.#prefixes) {
+      const bytes = bytesOf(sum);
       if (bytes < bytesMin || (bytes === bytesMin && tiesLeft-- <= 0)) continue;
-      largest.push({ prefix, share: bytes / this.#bytes, keys: Math.round(keys * keysEach) });
+      // This is twice the standard error if each page belongs to one prefix, which is the worst case.
+      const errorBytes = 2 * Math.sqrt(sum.probedBytes * this.#pageBytes * scale * (scale - 1));
+      largest.push({ prefix, bytes, errorBytes, keys: Math.round(sum.keys) });
     }
     budget.spend(sizes.length / 8);
-    return largest.sort((a, b) => b.share - a.share);
+    return largest.sort((a, b) => b.bytes - a.bytes);
   }
 
-  #add(core: StoreCore, id: number): void {
-    const { index } = core;
+  *#sample(): Steps<void> {
+    const stride = Math.ceil(this.#core().index.idLimit() / SCANNED_KEYS_MAX);
+    for (let id = 1; id < this.#core().index.idLimit(); id += stride) {
+      this.#addCurrent(id, stride);
+      if (budget.isSpent()) yield;
+    }
+    const { index } = this.#core();
+    if (index.revisionCount() > index.liveCount()) yield* this.#probeHistory();
+  }
+
+  #addCurrent(id: number, stride: number): void {
+    const { index } = this.#core();
+    budget.spend(SCAN_UNITS);
+    if (!index.isHeld(id) || !index.isLive(id)) return;
+    const valueBytes = index.valueBytes(id);
+    const share = valueBytes / Math.max(1, index.sizes.valueBytes) + 1 / index.liveCount();
+    const chance = Math.min(1, CHOSEN_KEYS * stride * share);
+    if ((id * GOLDEN) % 1 >= chance) return;
     const key = index.copyKey(id);
+    const sum = this.#sumOf(key);
+    sum.keys += stride / chance;
+    sum.liveBytes += ((key.length + valueBytes + ROW_OVERHEAD_BYTES) * stride) / chance;
+  }
+
+  /** The order of the pages is even wherever it stops, and reaches each page of a small file exactly once. */
+  *#probeHistory(): Steps<void> {
+    const file = this.#core().database.probedFile();
+    const probe = new LeafProbe(file);
+    let stride = Math.round(file.pageCount * GOLDEN);
+    while (greatestCommonDivisor(stride, file.pageCount) !== 1) stride++;
+    const endUnits = this.#units() + PROBE_UNITS_MAX;
+    let probes = 0;
+    for (; probes < file.pageCount && this.#units() < endUnits; probes++) {
+      const before = this.#units();
+      yield* probe.visit((probes * stride) % file.pageCount, this.#addIfHistory);
+      budget.spend(this.#units() > before ? LEAF_UNITS : 1);
+      if (budget.isSpent()) yield;
+    }
+    this.#pagesPerProbe = file.pageCount / probes;
+    this.#pageBytes = file.pageBytes;
+  }
+
+  /** A probe can return anything, so a row counts only if the index knows its key and revision. */
+  readonly #addIfHistory = (row: Uint8Array, record: Uint8Array, bytes: number): void => {
+    // A record begins with a tag and the length of its key, which has at most two bytes if the probe has all of it.
+    if (!isRevisionKey(row) || record.length < 3 || (record[1]! & record[2]!) >= 0x80) return;
+    const { index } = this.#core();
+    const key = recordKey(record);
+    const id = index.find(key);
+    const main = revisionKeyMain(row);
+    if (id === 0 || !index.locate(id, main) || index.foundMain !== main) return;
+    if (index.isLive(id) && index.mod(id) === main) return;
+    const sum = this.#sumOf(key);
+    sum.probedBytes += bytes;
+    // A prefix without keys is shown as deleted, which it is not if the sample has only missed them.
+    if (index.isLive(id)) sum.keys ||= 1;
+  };
+
+  #sumOf(key: Uint8Array): Sum {
+    budget.spend(KEY_UNITS);
     budget.spendItem(key.length);
     const prefix = latin1Text(key.subarray(0, groupLength(key)));
     const sum = this.#prefixes.get(prefix) ?? new Sum();
     this.#prefixes.set(prefix, sum);
-    const older = index.olderCount(id);
-    // Older records of a key are mostly as long as the newest.
-    let bytes = key.length + index.valueBytes(id) + ROW_OVERHEAD_BYTES;
-    if (index.isLive(id)) {
-      bytes *= 1 + older;
-      sum.keys++;
-      this.#found++;
-    } else if (older > 0 && index.locateLive(id, index.mod(id) - 1)) {
-      if (sum.records < RECORDS_PER_PREFIX_MAX && this.#read.records < RECORDS_MAX) {
-        const recordBytes = core.record(index.foundMain, index.foundSub).length;
-        for (const each of [sum, this.#read]) {
-          each.records++;
-          each.recordBytes += recordBytes;
-        }
-      }
-      const known = sum.records > 0 ? sum : this.#read;
-      bytes += (known.recordBytes / known.records) * older;
-    }
-    sum.bytes += bytes;
-    this.#bytes += bytes;
+    return sum;
   }
+
+  #units(): number {
+    return this.#spentUnits + budget.total - this.#stepStart;
+  }
+}
+
+function greatestCommonDivisor(a: number, b: number): number {
+  return b === 0 ? a : greatestCommonDivisor(b, a % b);
 }

@@ -59,10 +59,11 @@ export class MemberUsage {
         })),
         space: prefixes.slice(0, PREFIXES_MAX).map((each) => ({
           name: utf8Text(latin1Bytes(each.prefix)),
-          bytes: space.bytesOf(each),
+          bytes: each.bytes,
           grownBytes: space.growthOf(each),
           keys: each.keys,
         })),
+        unattributedBytes: space.unattributedBytes(prefixes.slice(0, PREFIXES_MAX)),
         growthSeconds: space.followedSeconds,
       });
     });

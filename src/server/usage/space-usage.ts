@@ -23,7 +23,7 @@ const CHANGE_PART_MIN = 0.03;
 /** Sizes of the prefixes at a time. */
 interface Sizes {
   readonly atMs: number;
-  readonly bytes: ReadonlyMap<string, number>;
+  readonly byPrefix: ReadonlyMap<string, PrefixSpace>;
 }
 
 export class SpaceUsage {
@@ -48,14 +48,18 @@ export class SpaceUsage {
     this.#isFollowing = true;
     this.read((prefixes) => {
       this.#isFollowing = false;
-      const bytes = new Map(prefixes.map((each) => [each.prefix, this.bytesOf(each)]));
-      this.#followed.push({ atMs: nowMs, bytes });
+      const byPrefix = new Map(prefixes.map((each) => [each.prefix, each]));
+      this.#followed.push({ atMs: nowMs, byPrefix });
       if (this.#followed.length > FOLLOWED_MAX) this.#followed.shift();
     });
   }
 
-  bytesOf({ share }: PrefixSpace): number {
-    return Math.round(share * this.#parts.keyBytes());
+  /** Returns the space of keys and history that the prefixes do not explain, such as the unused parts of pages. */
+  unattributedBytes(prefixes: readonly PrefixSpace[]): number {
+    return Math.max(
+      0,
+      this.#parts.keyBytes() - prefixes.reduce((sum, { bytes }) => sum + bytes, 0),
+    );
   }
 
   /** Time over which `growthOf` looks; 0 while nothing is known. */
@@ -64,10 +68,11 @@ export class SpaceUsage {
     return first === undefined ? 0 : (this.#parts.clock.monotonicMs() - first.atMs) / 1000;
   }
 
-  growthOf(space: PrefixSpace): number {
-    const bytes = this.bytesOf(space);
-    const grown = bytes - (this.#followed[0]?.bytes.get(space.prefix) ?? 0);
-    return Math.abs(grown) < bytes * CHANGE_PART_MIN ? 0 : grown;
+  growthOf({ prefix, bytes, errorBytes }: PrefixSpace): number {
+    const before = this.#followed[0]?.byPrefix.get(prefix);
+    const grown = bytes - (before?.bytes ?? 0);
+    const noiseBytes = bytes * CHANGE_PART_MIN + Math.hypot(errorBytes, before?.errorBytes ?? 0);
+    return Math.abs(grown) < noiseBytes ? 0 : grown;
   }
 
   /** Calls `done` with the prefixes, the largest first. */

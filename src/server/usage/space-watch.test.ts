@@ -52,7 +52,7 @@ test("from 80 % on the log names the largest prefixes, once for each step", () =
   world.run(12_000);
   world.run(12_000);
   expect(warnings()).toHaveLength(1);
-  expect(warnings()[0]!.fields).toMatchObject({ "largest-prefixes": ["/registry/events/ 100 %"] });
+  expect(warnings()[0]!.fields).toMatchObject({ "largest-prefixes": ["/registry/events/ 98 %"] });
   world.stop();
 });
 

@@ -112,7 +112,10 @@ export class SpaceWatch {
         "history-bytes": historyBytes,
         "lease-bytes": leaseBytes,
         "other-bytes": otherBytes,
-        "largest-prefixes": prefixes.slice(0, NAMED_MAX).map(prefixText),
+        "largest-prefixes": prefixes
+          .slice(0, NAMED_MAX)
+          .map((each) => prefixText(each, liveBytes + historyBytes)),
+        "unattributed-bytes": space.unattributedBytes(prefixes.slice(0, NAMED_MAX)),
       }),
     );
   }
@@ -126,7 +129,7 @@ export class SpaceWatch {
   }
 }
 
-function prefixText({ prefix, share }: PrefixSpace): string {
+function prefixText({ prefix, bytes }: PrefixSpace, keyBytes: number): string {
   const name = prefix === "" ? "keys without a prefix" : utf8Text(latin1Bytes(prefix));
-  return `${name} ${Math.round(share * 100)} %`;
+  return `${name} ${Math.round((100 * bytes) / Math.max(1, bytes, keyBytes))} %`;
 }

@@ -61,5 +61,6 @@ export function sumOf(reports: readonly TopReport[]): TopReport {
     lists: uses(({ lists }) => lists),
     watches: reports.flatMap(({ watches }) => watches),
     space: reports[0]!.space,
+    unattributedBytes: reports[0]!.unattributedBytes,
   };
 }

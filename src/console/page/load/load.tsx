@@ -28,7 +28,11 @@ function Report({ top }: { readonly top: TopReport }) {
   const uses = columnsOf(Math.max(1, seconds));
   return (
     <>
-      <Space space={space} growthSeconds={growthSeconds} />
+      <Space
+        space={space}
+        unattributedBytes={top.unattributedBytes}
+        growthSeconds={growthSeconds}
+      />
       <p class="note">
         The following tables show the requests that this member served in the last{" "}
         {spanText(Math.max(1, seconds))}. Other members are not included.

@@ -10,6 +10,7 @@ interface SpaceProps {
   readonly space: readonly SpaceUse[];
   /** Duration of the measured growth. Without it, growth is not shown. */
   readonly growthSeconds?: number | undefined;
+  readonly unattributedBytes?: number | undefined;
   readonly rowsMax?: number;
 }
 
@@ -17,12 +18,16 @@ interface SpaceProps {
 const GROWTH_SECONDS_MIN = 60;
 
 /** Shows the largest prefixes. */
-export function Space({ space, growthSeconds = 0, rowsMax }: SpaceProps) {
-  const sum = space.reduce((total, { bytes }) => total + bytes, 0);
+export function Space({ space, growthSeconds = 0, unattributedBytes = 0, rowsMax }: SpaceProps) {
+  const sum = space.reduce((total, { bytes }) => total + bytes, unattributedBytes);
   const columns: Column<SpaceUse>[] = [
     { name: "Prefix", cell: ({ name }) => <Group name={name} /> },
     { name: "Keys", isNumber: true, cell: ({ keys }) => countText(keys) },
-    { name: "Size with history", isNumber: true, cell: ({ bytes }) => byteSizeText(bytes) },
+    {
+      name: "Estimated size with history",
+      isNumber: true,
+      cell: ({ bytes }) => byteSizeText(bytes),
+    },
     ...(growthSeconds < GROWTH_SECONDS_MIN ? [] : [growthColumn(growthSeconds)]),
     {
       name: "Share",
@@ -32,13 +37,18 @@ export function Space({ space, growthSeconds = 0, rowsMax }: SpaceProps) {
     },
   ];
   return (
-    <Table
-      title="Storage by prefix"
-      rows={space}
-      columns={columns}
-      empty="The store is empty."
-      rowsMax={rowsMax}
-    />
+    <>
+      <Table
+        title="Storage by prefix"
+        rows={space}
+        columns={columns}
+        empty="The store is empty."
+        rowsMax={rowsMax}
+      />
+      {space.length > 0 && unattributedBytes > 0 && (
+        <p class="note">Another {byteSizeText(unattributedBytes)} is not attributed to a prefix.</p>
+      )}
+    </>
   );
 }
 

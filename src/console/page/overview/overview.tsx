@@ -108,7 +108,9 @@ const PREFIXES_SHOWN = 5;
 function Largest() {
   const read = (signal: AbortSignal) => getJson<TopReport>("/debug/top", signal);
   const { data } = useData("load", read, SPACE_EVERY_MS);
-  return data === undefined ? null : <Space space={data.space} rowsMax={PREFIXES_SHOWN} />;
+  return data === undefined ? null : (
+    <Space space={data.space} unattributedBytes={data.unattributedBytes} rowsMax={PREFIXES_SHOWN} />
+  );
 }
 
 function Fact({ name, value }: { readonly name: string; readonly value: string }) {
