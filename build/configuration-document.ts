@@ -35,6 +35,9 @@ You can configure a member with flags, environment variables or a configuration 
 Setting both a flag and its environment variable is an error. If you use a configuration file, all other flags and environment variables
 are ignored. Lists are comma-separated. If a flag is repeated, the last value wins, except for \`--feature-gates\`, whose values accumulate.
 
+A size is a number of bytes, or has the unit K, M, G or T. Units are powers of 1024, so \`8G\`, \`8GB\`, \`8Gi\` and \`8GiB\` are equal, and \`1.5G\` is
+\`1536M\`. The commands read sizes in the same way.
+
 A URL has the form \`http://HOST:PORT\`, \`https://HOST:PORT\`, \`unix://PATH\` or \`unixs://PATH\`. In a listen URL, the host must be an IP address
 or \`localhost\`. A listen URL can also have the form \`unix:/PATH\`. If the port is 0 or empty, the operating system chooses one. An \`http\` and
 an \`https\` client URL can share a port.
@@ -82,7 +85,7 @@ The file follows etcd's format:
 
 \`cairn ctl config set NAME VALUE\` changes a setting on all members at once, without a restart. The value overrides the flag on every
 member, including members that join later. It survives restarts, and applies until you run \`config unset NAME\`. \`config list\` shows the
-values in use. Sizes can have a unit, such as \`8GiB\`. You can change these settings at runtime:
+values in use. You can change these settings at runtime:
 ${RUNTIME_FLAGS.map(code).join(", ")}.
 `;
 

@@ -7,9 +7,12 @@
 import { parseDurationMs } from "../../base/go-duration.ts";
 import { clampToSafe, parseBool, parseInt64, parseUint64 } from "../../base/go-number.ts";
 import { goQuoteText } from "../../base/go-quote-text.ts";
+import { parseIntegerOrSize } from "../../base/parse-byte-size.ts";
 import { isCalledCairn } from "./called-name.ts";
 import type { FlagSpec } from "./flag.ts";
 import { parseTtlSeconds } from "./ttl-seconds.ts";
+
+const UNIT_PARSERS = { bytes: parseIntegerOrSize, seconds: parseTtlSeconds } as const;
 
 type FlagValue = string | boolean | number | string[];
 
@@ -178,7 +181,8 @@ function assign(state: FlagState, text: string): string | null {
     case "uint64": {
       const parseInteger = state.spec.kind === "int64" ? parseInt64 : parseUint64;
       const parse = (digits: string) => parseInteger(digits, 0);
-      const parsed = state.spec.isTtl === true ? parseTtlSeconds(text, parse) : parse(text);
+      const { unit } = state.spec;
+      const parsed = unit === undefined ? parse(text) : UNIT_PARSERS[unit](text, parse);
       if ("failure" in parsed) return parsed.failure;
       state.value = clampToSafe(parsed.value);
       return null;

@@ -12,8 +12,10 @@ export interface FlagSpec {
   readonly persistent?: boolean;
   /** True when the command refuses to run without the flag. */
   readonly required?: boolean;
-  /** True for an integer flag that is a TTL in seconds. */
-  readonly isTtl?: boolean;
+  /** Unit of an integer flag, which then also accepts a size such as 4MiB, or a duration such as 5m. */
+  readonly unit?: "bytes" | "seconds";
+  /** True if the value must not be printed. */
+  readonly isSecret?: boolean;
 }
 
 export function boolFlag(name: string, usage: string, value = false): FlagSpec {
@@ -30,6 +32,14 @@ export function int64Flag(name: string, usage: string): FlagSpec {
 
 export function uint64Flag(name: string, usage: string): FlagSpec {
   return { name, kind: "uint64", default: "0", usage };
+}
+
+export function sizeFlag(name: string, usage: string, bytes = 0): FlagSpec {
+  return { name, kind: "int64", default: String(bytes), usage, unit: "bytes" };
+}
+
+export function secretFlag(name: string, usage: string): FlagSpec {
+  return { name, kind: "string", default: "", usage, isSecret: true };
 }
 
 export function durationFlag(name: string, usage: string, value: string): FlagSpec {

@@ -15,7 +15,15 @@ export { badArguments, ExitCode, ExitError } from "./exit-error.ts";
 export { failureText } from "./failure-text.ts";
 export { findCommand, matchCommand } from "./find-command.ts";
 export type { FlagSpec } from "./flag.ts";
-export { boolFlag, durationFlag, int64Flag, stringFlag, uint64Flag } from "./flag.ts";
+export {
+  boolFlag,
+  durationFlag,
+  int64Flag,
+  secretFlag,
+  sizeFlag,
+  stringFlag,
+  uint64Flag,
+} from "./flag.ts";
 export { FlagSet } from "./flag-set.ts";
 export { helpCommand } from "./help-command.ts";
 export { outputVersionFlag } from "./output-flag.ts";

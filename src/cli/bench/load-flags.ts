@@ -1,5 +1,5 @@
 /** Flags of put, range and txn for the amount of load and the choice of keys. */
-import { boolFlag, durationFlag, type FlagSet, type FlagSpec } from "../args/index.ts";
+import { boolFlag, durationFlag, type FlagSet, type FlagSpec, sizeFlag } from "../args/index.ts";
 import { CLIENTS_MAX, CONNECTIONS_MAX } from "./connection-flags.ts";
 import { ASCII_FLAG } from "./context.ts";
 import type { LoadPlan } from "./load/load-run.ts";
@@ -34,12 +34,12 @@ export const LOAD_FLAGS: readonly FlagSpec[] = [
 ];
 
 export const KEY_FLAGS: readonly FlagSpec[] = [
-  countFlag("key-size", "size of a key in bytes", 8),
+  sizeFlag("key-size", "size of a key in bytes", 8),
   countFlag("key-space-size", "number of different keys", 1),
   boolFlag("sequential-keys", "use the keys sequentially instead of at random"),
 ];
 
-export const VALUE_FLAG: FlagSpec = countFlag("val-size", "size of a value in bytes", 8);
+export const VALUE_FLAG: FlagSpec = sizeFlag("val-size", "size of a value in bytes", 8);
 
 export function loadPlan(flags: FlagSet): LoadPlan {
   const clients = boundedNumber(flags, "clients", 1, CLIENTS_MAX);

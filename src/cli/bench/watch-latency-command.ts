@@ -1,5 +1,5 @@
 /** `cairn bench watch-latency`: measures the time from a put to its event at the watchers. */
-import { boolFlag, type Command, type FlagSet } from "../args/index.ts";
+import { boolFlag, type Command, type FlagSet, sizeFlag } from "../args/index.ts";
 import { CONNECTION_FLAGS, CONNECTIONS_MAX, targetOf } from "./connection-flags.ts";
 import { ASCII_FLAG, type BenchContext, styleOf } from "./context.ts";
 import { type WatchPlan, WatchRun } from "./load/watch-run.ts";
@@ -28,8 +28,8 @@ export const watchLatencyCommand: Command<BenchContext> = {
       "puts per second (0: send each put as soon as the previous one completes)",
       100,
     ),
-    countFlag("key-size", "size of the watched key in bytes", 32),
-    countFlag("val-size", "size of a value in bytes, at least 8", 32),
+    sizeFlag("key-size", "size of the watched key in bytes", 32),
+    sizeFlag("val-size", "size of a value in bytes, at least 8", 32),
     boolFlag("prev-kv", "request the previous value with each event"),
     boolFlag("json", "print the report as JSON"),
     ASCII_FLAG,

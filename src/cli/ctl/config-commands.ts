@@ -1,9 +1,10 @@
 /** `config`: shows and changes settings of all members while they run. */
 import type { Setting } from "../../api/index.ts";
+import { parseByteSize } from "../../base/parse-byte-size.ts";
 import { ROLLBACK_HELP, rollbackWarning } from "../../base/rollback-warning.ts";
 import { RUNTIME_FLAGS } from "../../base/runtime-flags.ts";
 import { badArguments, type Command, type FlagSet } from "../args/index.ts";
-import { jsonList, jsonObject, jsonString, parseBinarySize, tableText } from "../output/index.ts";
+import { jsonList, jsonObject, jsonString, tableText } from "../output/index.ts";
 import type { ControlContext } from "./context.ts";
 import { type Session, withSession } from "./session.ts";
 
@@ -35,7 +36,7 @@ export const configCommand: Command<ControlContext> = {
           badArguments(
             "the value is empty; use `config unset` to make each member use its own flag again",
           );
-        await set(context, flags, name!, plainNumber(value!));
+        await set(context, flags, name!, await plainNumber(name!, value!));
       },
     },
     {
@@ -54,9 +55,15 @@ function wordsOf({ words }: FlagSet, count: number, problem: string): readonly s
   return words.length === count ? words : badArguments(problem);
 }
 
-/** Converts a size with a unit, such as 500MiB or 8G, to bytes. */
-function plainNumber(text: string): string {
-  const bytes = parseBinarySize(text);
+/**
+ * Converts a size such as 8Gi to bytes. Settings that are not sizes accept only whole numbers with an uppercase unit,
+ * as in 10K revisions, because a retention of 10m means minutes.
+ */
+async function plainNumber(name: string, text: string): Promise<string> {
+  const { FLAGS, isSize } = await import("../../member/settings/index.ts");
+  const flag = FLAGS.get(name);
+  const isNumber = (flag !== undefined && isSize(flag)) || /^\d+(?:[KMGT]|$)/.test(text);
+  const bytes = isNumber ? parseByteSize(text) : null;
   return bytes === null ? text : String(bytes);
 }
 

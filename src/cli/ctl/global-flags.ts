@@ -3,8 +3,9 @@ import {
   boolFlag,
   durationFlag,
   type FlagSpec,
-  int64Flag,
   outputVersionFlag,
+  secretFlag,
+  sizeFlag,
   stringFlag,
 } from "../args/index.ts";
 
@@ -55,14 +56,17 @@ export const GLOBAL_FLAGS: readonly FlagSpec[] = (
       "insecure-skip-tls-verify",
       "skip verification of server certificates (for tests only)",
     ),
-    int64Flag("max-request-bytes", "maximum size of a request in bytes (0: 2 MiB)"),
-    int64Flag("max-recv-bytes", "maximum size of a response in bytes (0: 2 GiB)"),
-    stringFlag("auth-jwt-token", "authentication token to use instead of a user name and password"),
+    sizeFlag(
+      "max-request-bytes",
+      "maximum size of a request (0: the member's limit, but 2 MiB for etcd's commands under the name etcdctl)",
+    ),
+    sizeFlag("max-recv-bytes", "maximum size of a response in bytes (0: 2 GiB)"),
+    secretFlag("auth-jwt-token", "authentication token to use instead of a user name and password"),
     stringFlag("cert", "TLS client certificate file"),
     stringFlag("key", "TLS client key file"),
     stringFlag("cacert", "CA bundle for verifying server certificates"),
-    stringFlag("user", "user name, or name:password; prompts for the password if it is not given"),
-    stringFlag("password", "password of the user; if set, --user must contain only the name"),
+    secretFlag("user", "user name, or name:password; prompts for the password if it is not given"),
+    secretFlag("password", "password of the user; if set, --user must contain only the name"),
     {
       ...stringFlag("discovery-srv", "domain whose DNS SRV records list the members"),
       shorthand: "d",

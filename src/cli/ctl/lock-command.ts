@@ -27,7 +27,7 @@ export const lockCommand: Command<ControlContext> = {
         `session TTL ${TTL_HELP}; if this process dies, the lock is released after this time`,
       ),
       default: "10",
-      isTtl: true,
+      unit: "seconds",
     },
   ],
   async run(context, flags) {

@@ -7,6 +7,7 @@ import {
   type Command,
   FlagSet,
   int64Flag,
+  secretFlag,
   stringFlag,
   uint64Flag,
 } from "../args/index.ts";
@@ -37,8 +38,8 @@ export const makeMirrorCommand: Command<ControlContext> = {
     stringFlag("dest-key", "TLS client key file for the destination"),
     stringFlag("dest-cacert", "CA bundle for verifying the destination's certificates"),
     boolFlag("dest-insecure-transport", "connect to the destination without TLS", true),
-    stringFlag("dest-user", "user name, or name:password, for the destination"),
-    stringFlag(
+    secretFlag("dest-user", "user name, or name:password, for the destination"),
+    secretFlag(
       "dest-password",
       "password for the destination; if set, --dest-user must contain only the name",
     ),

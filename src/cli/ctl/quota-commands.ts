@@ -4,6 +4,7 @@
  */
 import type { PrefixQuota } from "../../api/index.ts";
 import { equalBytes, utf8Text } from "../../base/bytes.ts";
+import { parseByteSize } from "../../base/parse-byte-size.ts";
 import type { Client } from "../../client/index.ts";
 import { badArguments, boolFlag, type Command, type FlagSet, stringFlag } from "../args/index.ts";
 import {
@@ -12,7 +13,6 @@ import {
   jsonList,
   jsonObject,
   jsonString,
-  parseBinarySize,
   tableText,
 } from "../output/index.ts";
 import type { ControlContext } from "./context.ts";
@@ -134,7 +134,7 @@ function removedText(prefix: Uint8Array, format: string): string {
 
 function sizeOf(text: string): number {
   if (text === NONE) return 0;
-  const bytes = parseBinarySize(text);
+  const bytes = parseByteSize(text);
   return bytes !== null && bytes > 0
     ? bytes
     : badArguments(

@@ -9,7 +9,6 @@ import type { FlagKind, FlagRow } from "../../member/settings/index.ts";
 const GO_TYPES: Readonly<Record<string, string>> = {
   "snapshot-count": "uint64",
   "snapshot-catchup-entries": "uint64",
-  "quota-backend-bytes": "int64",
 };
 const KIND_TYPES: Readonly<Record<FlagKind, string>> = {
   string: "string",
@@ -17,6 +16,8 @@ const KIND_TYPES: Readonly<Record<FlagKind, string>> = {
   seconds: "uint",
   uint32: "uint32",
   size: "string",
+  intSize: "int64",
+  uintSize: "uint",
   int: "int",
   bool: "bool",
   share: "float64",

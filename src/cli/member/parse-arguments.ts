@@ -58,7 +58,7 @@ export function parseArguments(args: readonly string[]): CommandLine | ConfigPro
 }
 
 function namedFlag(name: string): FlagRow | undefined {
-  return LEGACY_IGNORED.has(name) ? row(name, "bool", "false", "") : flagOf(name);
+  return LEGACY_IGNORED.has(name) ? row(name, "secret", "bool", "false", "") : flagOf(name);
 }
 
 function setNamed(

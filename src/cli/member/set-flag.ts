@@ -19,7 +19,7 @@ const ADVERTISED_URLS: ReadonlySet<string> = new Set([
 
 /** Finds a flag by its current or an old name. */
 export function flagOf(name: string): FlagRow | undefined {
-  if (GATE_FLAGS.has(name)) return row(name, "bool", "false", "");
+  if (GATE_FLAGS.has(name)) return row(name, "public", "bool", "false", "");
   return FLAGS.get(RENAMED.get(name) ?? name);
 }
 

@@ -541,8 +541,8 @@ const ETCD_KEYS = [
   {
     type: "int64",
     keys: "quota-backend-bytes",
-    valid: { "-1": -1, "8e9": 8e9, "9223372036854775807": Number.MAX_SAFE_INTEGER },
-    invalid: ["1e19", "8GiB"],
+    valid: { "-1": -1, "8e9": 8e9, "8Gi": 2 ** 33, "9223372036854775807": Number.MAX_SAFE_INTEGER },
+    invalid: ["1e19", "8X"],
   },
   {
     type: "int",

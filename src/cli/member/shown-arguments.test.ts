@@ -38,6 +38,5 @@ test("the log only hides flags that take text", () => {
   const hidden = [...FLAGS.values()].filter(
     ({ name }) => shownArguments([`--${name}=x`])[0] !== `--${name}=x`,
   );
-  // A new number or boolean must be listed in shown-flags.ts, or the log would lack its value.
   expect(hidden.filter(({ kind }) => kind !== "string" && kind !== "list")).toEqual([]);
 });

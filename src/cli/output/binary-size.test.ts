@@ -1,12 +1,11 @@
 import { expect, test } from "bun:test";
-import { binarySizeText, parseBinarySize } from "./binary-size.ts";
+import { parseByteSize } from "../../base/parse-byte-size.ts";
+import { binarySizeText } from "./binary-size.ts";
 
-test("sizes have units of 1024, with or without their letters", () => {
-  const sizes = ["0", "17", "1K", "500M", "500MB", "500MiB", "2G", "3T"].map(parseBinarySize);
-  const megabytes = 500 * 1024 ** 2;
-  expect(sizes).toEqual([0, 17, 1024, megabytes, megabytes, megabytes, 2 ** 31, 3 * 1024 ** 4]);
-  for (const text of ["", "M", "-1", "1.5G", "5 M", "5m", "5X", "5iB", "99999999999T"]) {
-    expect([text, parseBinarySize(text)]).toEqual([text, null]);
+test("every printed size can be read again", () => {
+  for (let bytes = 1; bytes < 2 ** 48; bytes = Math.ceil(bytes * 1.1)) {
+    const text = binarySizeText(bytes);
+    expect(binarySizeText(parseByteSize(text))).toBe(text);
   }
 });
 

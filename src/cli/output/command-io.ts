@@ -16,3 +16,7 @@ export interface CommandInput extends AsyncIterable<Uint8Array | string> {
 
 /** Environment variables of the process. */
 export type Environment = Readonly<Record<string, string | undefined>>;
+
+export function warn({ stderr }: CommandIo, message: string): void {
+  stderr.write(`Warning: ${message}\n`);
+}

@@ -1,7 +1,7 @@
 export { argumentOfBytes, bytesOfArgument } from "../../base/argument-bytes.ts";
 export { byteSizeText } from "../../base/byte-size.ts";
 export { goQuoteText } from "../../base/go-quote-text.ts";
-export { binarySizeText, parseBinarySize } from "./binary-size.ts";
+export { binarySizeText } from "./binary-size.ts";
 export {
   type Column,
   columnTable,
@@ -12,7 +12,13 @@ export {
   fieldLines,
   ofVersion,
 } from "./columns.ts";
-export type { CommandInput, CommandIo, CommandOutput, Environment } from "./command-io.ts";
+export {
+  type CommandInput,
+  type CommandIo,
+  type CommandOutput,
+  type Environment,
+  warn,
+} from "./command-io.ts";
 export { consoleLine } from "./console-line.ts";
 export {
   type JsonText,

@@ -69,12 +69,22 @@ const CLUSTER_SIDE = [
     "interval between updates of the member list (0: never)",
     "0s",
   ),
-  numberFlag("max-send-bytes", "maximum size of a request to the cluster, in bytes", 1_572_864),
-  numberFlag(
-    "max-recv-bytes",
-    "maximum size of a response from the cluster, in bytes",
-    2_147_483_647,
-  ),
+  {
+    ...numberFlag(
+      "max-send-bytes",
+      "maximum size of a request to the cluster, in bytes",
+      1_572_864,
+    ),
+    unit: "bytes" as const,
+  },
+  {
+    ...numberFlag(
+      "max-recv-bytes",
+      "maximum size of a response from the cluster, in bytes",
+      2_147_483_647,
+    ),
+    unit: "bytes" as const,
+  },
 ];
 
 const CLIENT_SIDE = [
@@ -136,7 +146,7 @@ const grpcProxyFlags: FlagSpec[] = [
       "TTL of the registration in seconds; a stopped proxy leaves the member list after this time",
       0,
     ),
-    isTtl: true,
+    unit: "seconds" as const,
   },
   boolFlag(
     "experimental-serializable-ordering",

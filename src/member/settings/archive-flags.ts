@@ -1,21 +1,24 @@
 /** Server flags of the archive: a copy of the cluster in a bucket or a directory. */
-import { clusterWide, row } from "./flag-row.ts";
+import { clusterWide, needsUnit, row } from "./flag-row.ts";
 
 export const archive = [
   row(
     "archive",
+    "operator",
     "string",
     "",
     "cairn: continuously back up the cluster to this file://, s3://, gs:// or azblob:// URL.",
   ),
   row(
     "archive-endpoint",
+    "operator",
     "string",
     "",
     "cairn: endpoint URL of the archive's object store, if it is not the cloud provider's default.",
   ),
   row(
     "archive-key-file",
+    "operator",
     "string",
     "",
     "cairn: file with the archive's encryption keys. The last key " +
@@ -23,23 +26,29 @@ export const archive = [
   ),
   row(
     "archive-key-command",
+    "secret",
     "string",
     "",
     "cairn: command that prints the archive's encryption keys, in the format of --archive-key-file.",
   ),
   clusterWide(
     "note",
-    row(
-      "archive-interval",
-      "duration",
-      "1s",
-      "cairn: interval at which new writes are uploaded to the archive.",
+    needsUnit(
+      { min: 1, example: "1s" },
+      row(
+        "archive-interval",
+        "public",
+        "duration",
+        "1s",
+        "cairn: interval at which new writes are uploaded to the archive.",
+      ),
     ),
   ),
   clusterWide(
     "note",
     row(
       "archive-takeover",
+      "public",
       "bool",
       "true",
       "cairn: allow a single member without data to take over the cluster in the archive, which " +
@@ -50,20 +59,26 @@ export const archive = [
     "note",
     row(
       "archive-sync",
+      "public",
       "bool",
       "false",
       "cairn: acknowledge a write only after it has been archived. Only for single-member clusters.",
     ),
   ),
-  row(
-    "archive-sync-delay",
-    "duration",
-    "0s",
-    "cairn: minimum interval between uploads when --archive-sync is set. A higher " +
-      "value lowers the object store's request costs but adds write latency.",
+  needsUnit(
+    { min: 0.1, example: "200ms" },
+    row(
+      "archive-sync-delay",
+      "public",
+      "duration",
+      "0s",
+      "cairn: minimum interval between uploads when --archive-sync is set. A higher " +
+        "value lowers the object store's request costs but adds write latency.",
+    ),
   ),
   row(
     "archive-sync-reads",
+    "public",
     "bool",
     "false",
     "cairn: with --archive-sync, check for a takeover before every linearizable read and " +
@@ -71,36 +86,52 @@ export const archive = [
   ),
   clusterWide(
     "note",
-    row(
-      "archive-restore-test-interval",
-      "duration",
-      "24h0m0s",
-      "cairn: interval between automatic restore tests of the archive; 0 disables them.",
+    needsUnit(
+      { min: 100, example: "24h" },
+      row(
+        "archive-restore-test-interval",
+        "public",
+        "duration",
+        "24h0m0s",
+        "cairn: interval between automatic restore tests of the archive; 0 disables them.",
+      ),
     ),
   ),
-  row(
-    "shutdown-grace-period",
-    "duration",
-    "30s",
-    "cairn: time between SIGTERM and SIGKILL on this platform. A member with the " +
-      "last copy of a write tries to archive it until 2s before this time ends.",
+  needsUnit(
+    { min: 100, example: "60s" },
+    row(
+      "shutdown-grace-period",
+      "public",
+      "duration",
+      "30s",
+      "cairn: time between SIGTERM and SIGKILL on this platform. A member with the " +
+        "last copy of a write tries to archive it until 2s before this time ends.",
+    ),
   ),
   clusterWide(
     "note",
-    row(
-      "idle-exit",
-      "duration",
-      "0s",
-      "cairn: exit when no member has had clients for this long; 0 means never.",
+    needsUnit(
+      { min: 100, example: "5m" },
+      row(
+        "idle-exit",
+        "public",
+        "duration",
+        "0s",
+        "cairn: exit when no member has had clients for this long; 0 means never.",
+      ),
     ),
   ),
   clusterWide(
     "risk",
-    row(
-      "archive-retention",
-      "duration",
-      "720h0m0s",
-      "cairn: how long the archive keeps history for point-in-time recovery; 0 keeps everything.",
+    needsUnit(
+      { min: 1000, example: "30d", safe: "0s" },
+      row(
+        "archive-retention",
+        "public",
+        "duration",
+        "720h0m0s",
+        "cairn: how long the archive keeps history for point-in-time recovery; 0 keeps everything.",
+      ),
     ),
   ),
 ];

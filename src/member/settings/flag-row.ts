@@ -14,6 +14,9 @@ export interface KindValues {
   bool: boolean;
   /** Bytes; also accepts units, such as 512M or 1.5GiB. */
   size: number;
+  /** Like `size`, for flags that are integers in etcd. They also accept all that `int` or `uint` does. */
+  intSize: number;
+  uintSize: number;
   /** Number from 0 up to, but not including, 1. */
   share: number;
   /** Seconds; also accepts a duration, such as 5m. */
@@ -31,13 +34,33 @@ export interface KindValues {
 export type FlagKind = keyof KindValues;
 export type FlagSupport = "yes" | "ignored" | "later";
 
+/**
+ * Who may see the value of a flag:
+ * - "public": anybody, in /debug/vars;
+ * - "operator": only readers of the log and of `cairn config check`, because it names users, keys, credential files or
+ *   other machines;
+ * - "secret": nobody.
+ */
+export type Visibility = "public" | "operator" | "secret";
+
+export interface UnitRule {
+  /** Smallest plausible value, in milliseconds or bytes. */
+  readonly min: number;
+  readonly example: string;
+  /** Replacement that removes nothing, if that is not the default. */
+  readonly safe?: string;
+}
+
 export interface FlagRow<
   Name extends string = string,
   Kind extends FlagKind = FlagKind,
   Word extends string = string,
 > {
   readonly name: Name;
+  readonly visibility: Visibility;
+  /** Syntax and unit of the value. */
   readonly kind: Kind;
+  readonly unitRule?: UnitRule;
   /** Default value, in command-line form. */
   readonly fallback: string;
   readonly support: FlagSupport;
@@ -57,13 +80,14 @@ export interface FlagGroup {
 
 export function row<const Name extends string, const Kind extends FlagKind>(
   name: Name,
+  visibility: Visibility,
   kind: Kind,
   fallback: string,
   help: string,
   support: FlagSupport = "yes",
   why?: string,
 ): FlagRow<Name, Kind> {
-  return { name, kind, fallback, support, help, ...(why === undefined ? {} : { why }) };
+  return { name, visibility, kind, fallback, support, help, ...(why === undefined ? {} : { why }) };
 }
 
 /**
@@ -74,12 +98,22 @@ export function clusterWide<Row extends FlagRow>(ifDifferent: "risk" | "note", f
   return { ...flag, ifDifferent };
 }
 
+/** Marks a duration or size of cairn's own, so that a bare number below `min` is recognized as a forgotten unit. */
+export function needsUnit<Row extends FlagRow>(unitRule: UnitRule, flag: Row): Row {
+  return { ...flag, unitRule };
+}
+
+export function isSize({ kind }: FlagRow): boolean {
+  return kind === "size" || kind === "intSize" || kind === "uintSize";
+}
+
 /** Flag with a fixed set of values, the first of which is the default. */
 export function wordRow<const Name extends string, const Word extends string>(
   name: Name,
+  visibility: Visibility,
   words: readonly Word[],
   help: string,
   support: FlagSupport = "yes",
 ): FlagRow<Name, "string", Word> {
-  return { name, kind: "string", fallback: words[0]!, support, help, words };
+  return { name, visibility, kind: "string", fallback: words[0]!, support, help, words };
 }

@@ -1,4 +1,4 @@
-/** etcd's server flags, in the groups of its help text. flag-row.ts explains the last column. */
+/** etcd's server flags, in the groups of its help text. flag-row.ts explains the columns. */
 import { archive } from "./archive-flags.ts";
 import { clustering } from "./clustering-flags.ts";
 import {
@@ -6,24 +6,33 @@ import {
   type FlagGroup,
   type FlagRow,
   type KindValues,
+  needsUnit,
   row,
   wordRow,
 } from "./flag-row.ts";
 import { audit, security } from "./security-flags.ts";
 
 const member = [
-  row("name", "string", "default", "Human-readable name for this member."),
-  row("data-dir", "string", "", "Path to the data directory (default: <name>.etcd)."),
+  row("name", "public", "string", "default", "Human-readable name for this member."),
+  row("data-dir", "public", "string", "", "Path to the data directory (default: <name>.etcd)."),
   row(
     "in-memory",
+    "public",
     "bool",
     "false",
     "cairn: keep all data in memory and write nothing to disk. The data is lost when the member exits.",
   ),
-  row("wal-dir", "string", "", "Path to a separate directory for the write-ahead log."),
-  row("snapshot-count", "uint", "10000", "Number of applied entries between raft snapshots."),
+  row("wal-dir", "public", "string", "", "Path to a separate directory for the write-ahead log."),
+  row(
+    "snapshot-count",
+    "public",
+    "uint",
+    "10000",
+    "Number of applied entries between raft snapshots.",
+  ),
   row(
     "snapshot-catchup-entries",
+    "public",
     "uint",
     "5000",
     "Number of log entries to keep when a snapshot is taken, so " +
@@ -34,6 +43,7 @@ const member = [
     "note",
     row(
       "heartbeat-interval",
+      "public",
       "uint",
       "100",
       "Time (in milliseconds) between the leader's heartbeats.",
@@ -43,6 +53,7 @@ const member = [
     "note",
     row(
       "election-timeout",
+      "public",
       "uint",
       "1000",
       "Time (in milliseconds) that a follower waits for the leader before it starts an election.",
@@ -50,26 +61,42 @@ const member = [
   ),
   row(
     "initial-election-tick-advance",
+    "public",
     "bool",
     "true",
     "Shorten the first election timeout after startup.",
   ),
-  row("listen-peer-urls", "urls", "http://localhost:2380", "URLs to listen on for peer traffic."),
+  row(
+    "listen-peer-urls",
+    "public",
+    "urls",
+    "http://localhost:2380",
+    "URLs to listen on for peer traffic.",
+  ),
   row(
     "listen-client-urls",
+    "public",
     "urls",
     "http://localhost:2379",
     "URLs to listen on for client traffic.",
   ),
   row(
     "listen-client-http-urls",
+    "public",
     "urls",
     "",
     "URLs to listen on for HTTP client traffic. If set, --listen-client-urls serves only gRPC.",
   ),
-  row("max-snapshots", "uint", "5", "Maximum number of snapshot files to keep (0 is unlimited)."),
+  row(
+    "max-snapshots",
+    "public",
+    "uint",
+    "5",
+    "Maximum number of snapshot files to keep (0 is unlimited).",
+  ),
   row(
     "max-wals",
+    "public",
     "uint",
     "5",
     "Set to 0 to keep all write-ahead log segments. With any other value, " +
@@ -79,13 +106,15 @@ const member = [
     "risk",
     row(
       "quota-backend-bytes",
-      "int",
+      "public",
+      "intSize",
       "0",
-      "Maximum size of the database in bytes; 0 means 2 GiB, and a negative value means no limit.",
+      "Maximum size of the database, such as 8GiB; 0 means 2 GiB, and a negative value means no limit.",
     ),
   ),
   row(
     "backend-bbolt-freelist-type",
+    "public",
     "string",
     "map",
     "Type of the database's in-memory freelist.",
@@ -93,12 +122,14 @@ const member = [
   ),
   row(
     "backend-batch-interval",
+    "public",
     "duration",
     "0s",
     "Maximum time between database commits; 0 means 100ms, or 1s for less than 1 MiB of writes.",
   ),
   row(
     "backend-batch-limit",
+    "public",
     "int",
     "0",
     "Maximum number of writes between database commits; 0 means 10000.",
@@ -107,6 +138,7 @@ const member = [
     "risk",
     row(
       "max-txn-ops",
+      "public",
       "uint",
       "128",
       "Maximum number of comparisons in a transaction, and of operations in each of its branches.",
@@ -114,22 +146,31 @@ const member = [
   ),
   clusterWide(
     "risk",
-    row("max-request-bytes", "uint", "1572864", "Maximum size of a client request in bytes."),
+    row(
+      "max-request-bytes",
+      "public",
+      "uintSize",
+      "1572864",
+      "Maximum size of a client request, such as 4MiB.",
+    ),
   ),
   row(
     "max-concurrent-streams",
+    "public",
     "uint32",
     "4294967295",
     "Maximum number of streams on a client connection.",
   ),
   row(
     "enable-grpc-gateway",
+    "public",
     "bool",
     "true",
     "Serve the JSON gateway, the HTTP API (/kv, /watch, /api) and the console.",
   ),
   wordRow(
     "console",
+    "public",
     ["auto", "read", "write", "off"],
     "cairn: mode of the web console at /console. 'read' shows keys and load, and " +
       "'write' can also edit keys. 'auto' means 'read' if the member authenticates its " +
@@ -137,33 +178,58 @@ const member = [
   ),
   row(
     "grpc-keepalive-min-time",
+    "public",
     "duration",
     "5s",
     "Minimum interval that a client must wait between keepalive pings.",
   ),
   row(
     "grpc-keepalive-interval",
+    "public",
     "duration",
     "2h0m0s",
     "Interval between the server's keepalive pings to a client.",
   ),
   row(
     "grpc-keepalive-timeout",
+    "public",
     "duration",
     "20s",
     "Timeout for the response to a ping; 0 disables pings.",
   ),
-  row("socket-reuse-port", "bool", "false", "Let other processes listen on the same ports."),
-  row("socket-reuse-address", "bool", "false", "Set SO_REUSEADDR on listeners.", "ignored"),
+  row(
+    "socket-reuse-port",
+    "public",
+    "bool",
+    "false",
+    "Let other processes listen on the same ports.",
+  ),
+  row(
+    "socket-reuse-address",
+    "public",
+    "bool",
+    "false",
+    "Set SO_REUSEADDR on listeners.",
+    "ignored",
+  ),
   row(
     "raft-read-timeout",
+    "public",
     "duration",
     "5s",
     "Time after which an unresponsive peer connection is closed; at least 5s.",
   ),
-  row("raft-write-timeout", "duration", "5s", "Write timeout for peer connections.", "ignored"),
+  row(
+    "raft-write-timeout",
+    "public",
+    "duration",
+    "5s",
+    "Write timeout for peer connections.",
+    "ignored",
+  ),
   row(
     "memory-mlock",
+    "public",
     "bool",
     "false",
     "Lock the database in memory.",
@@ -172,25 +238,42 @@ const member = [
   ),
   clusterWide(
     "note",
-    row("feature-gates", "gates", "", "Features to enable or disable, as Name=true,Name=false."),
+    row(
+      "feature-gates",
+      "public",
+      "gates",
+      "",
+      "Features to enable or disable, as Name=true,Name=false.",
+    ),
   ),
   clusterWide(
     "note",
-    row(
-      "max-response-bytes",
-      "size",
-      "0",
-      "cairn: maximum size of the keys and values in one response; 0 means gRPC's limit of 2 GiB.",
+    needsUnit(
+      { min: 256, example: "64M" },
+      row(
+        "max-response-bytes",
+        "public",
+        "size",
+        "0",
+        "cairn: maximum size of the keys and values in one response; 0 means gRPC's limit of 2 GiB.",
+      ),
     ),
   ),
-  row("page-cache-bytes", "size", "64M", "cairn: size of the database page cache."),
+  needsUnit(
+    { min: 4096, example: "64M" },
+    row("page-cache-bytes", "public", "size", "64M", "cairn: size of the database page cache."),
+  ),
   clusterWide(
     "risk",
-    row(
-      "memory-limit",
-      "size",
-      "0",
-      "cairn: memory limit of the process, such as 2G; 0 uses the limit of its cgroup.",
+    needsUnit(
+      { min: 1024 * 1024, example: "900M" },
+      row(
+        "memory-limit",
+        "public",
+        "size",
+        "0",
+        "cairn: memory limit of the process, such as 2G; 0 uses the limit of its cgroup.",
+      ),
     ),
   ),
 ];
@@ -198,61 +281,88 @@ const member = [
 const monitoring = [
   row(
     "enable-pprof",
+    "public",
     "bool",
     "false",
     "Allow anyone to read /debug/top while authentication is disabled. Go profiles are not available.",
   ),
   row(
     "metrics",
+    "public",
     "string",
     "basic",
     "Level of detail of metrics: 'basic', or 'extensive' to include gRPC latency histograms.",
   ),
-  row("listen-metrics-urls", "urls", "", "URLs that serve only metrics and health checks."),
-  row("logger", "string", "zap", "Logger implementation.", "ignored"),
+  row(
+    "listen-metrics-urls",
+    "public",
+    "urls",
+    "",
+    "URLs that serve only metrics and health checks.",
+  ),
+  row("logger", "public", "string", "zap", "Logger implementation.", "ignored"),
   row(
     "log-outputs",
+    "operator",
     "list",
     "default",
     "Log destinations: 'stderr', 'stdout', 'systemd/journal', file paths or file:// URLs.",
   ),
-  row("log-level", "string", "info", "Log level: debug, info, warn, error, panic or fatal."),
-  row("log-format", "string", "json", "Log format: json or console."),
+  row(
+    "log-level",
+    "public",
+    "string",
+    "info",
+    "Log level: debug, info, warn, error, panic or fatal.",
+  ),
+  row("log-format", "public", "string", "json", "Log format: json or console."),
   row(
     "enable-log-rotation",
+    "public",
     "bool",
     "false",
     "Rotate the log file. --log-outputs must contain exactly one file path.",
   ),
   row(
     "log-rotation-config-json",
+    "public",
     "string",
     '{"maxsize": 100, "maxage": 0, "maxbackups": 0, "localtime": false, "compress": false}',
     "Log rotation settings: maxsize is the file size in megabytes that triggers a " +
       "rotation; maxage (days) and maxbackups limit the old files that are kept (0: no " +
       "limit).",
   ),
-  row("enable-distributed-tracing", "bool", "false", "Trace requests with OpenTelemetry."),
+  row(
+    "enable-distributed-tracing",
+    "public",
+    "bool",
+    "false",
+    "Trace requests with OpenTelemetry.",
+  ),
   row(
     "distributed-tracing-address",
+    "operator",
     "string",
     "localhost:4317",
     "Address of the trace collector (OTLP over gRPC).",
   ),
   row(
     "distributed-tracing-service-name",
+    "public",
     "string",
     "etcd",
     "Service name in traces; it should be the same on all members.",
   ),
   row(
     "distributed-tracing-instance-id",
+    "public",
     "string",
     "",
     "Instance ID in traces; it should be unique to each member.",
   ),
   row(
     "distributed-tracing-sampling-rate",
+    "public",
     "int",
     "0",
     "Number of requests to trace out of every million. Traces started by clients are always included.",
@@ -264,21 +374,27 @@ const features = [
     "note",
     row(
       "corrupt-check-time",
+      "public",
       "duration",
       "0s",
       "Interval between corruption checks that compare all data across members; 0 disables the checks.",
     ),
   ),
-  row(
-    "scrub-interval",
-    "duration",
-    "1h0m0s",
-    "cairn: interval between background verifications of the entire database file; 0 disables them.",
+  needsUnit(
+    { min: 100, example: "1h" },
+    row(
+      "scrub-interval",
+      "public",
+      "duration",
+      "1h0m0s",
+      "cairn: interval between background verifications of the entire database file; 0 disables them.",
+    ),
   ),
   clusterWide(
     "note",
     row(
       "compact-hash-check-time",
+      "public",
       "duration",
       "1m0s",
       "Interval between comparisons of the members' compaction " +
@@ -287,37 +403,49 @@ const features = [
   ),
   row(
     "compaction-batch-limit",
+    "public",
     "int",
     "1000",
     "Maximum number of revisions that a compaction processes in one batch.",
   ),
-  row("compaction-sleep-interval", "duration", "10ms", "Pause between compaction batches."),
+  row(
+    "compaction-sleep-interval",
+    "public",
+    "duration",
+    "10ms",
+    "Pause between compaction batches.",
+  ),
   row(
     "watch-progress-notify-interval",
+    "public",
     "duration",
     "10m0s",
     "Interval between progress notifications for watches.",
   ),
   row(
     "warning-apply-duration",
+    "public",
     "duration",
     "100ms",
     "Log a warning if applying an entry takes longer than this.",
   ),
   row(
     "warning-unary-request-duration",
+    "public",
     "duration",
     "300ms",
     "Log a warning if a request takes longer than this.",
   ),
   row(
     "downgrade-check-time",
+    "public",
     "duration",
     "5s",
     "Interval at which the leader checks whether a downgrade is complete.",
   ),
   row(
     "bootstrap-defrag-threshold-megabytes",
+    "public",
     "uint",
     "0",
     "If not 0, log the amount of free space in the database file at startup.",
@@ -328,40 +456,56 @@ const features = [
  * Flags of the removed v2 API and its proxy. Environment files of old installations still set them.
  */
 const gone = [
-  row("enable-v2", "bool", "false", "Serve the v2 API.", "ignored"),
-  row("experimental-enable-v2v3", "string", "", "Serve the v2 API from the v3 store.", "ignored"),
+  row("enable-v2", "public", "bool", "false", "Serve the v2 API.", "ignored"),
+  row(
+    "experimental-enable-v2v3",
+    "operator",
+    "string",
+    "",
+    "Serve the v2 API from the v3 store.",
+    "ignored",
+  ),
   wordRow(
     "proxy",
+    "public",
     ["off", "readonly", "on"],
     "Mode of the v2 proxy: off, readonly or on.",
     "later",
   ),
-  row("proxy-failure-wait", "uint", "5000", "Milliseconds.", "ignored"),
-  row("proxy-refresh-interval", "uint", "30000", "Milliseconds.", "ignored"),
-  row("proxy-dial-timeout", "uint", "1000", "Milliseconds.", "ignored"),
-  row("proxy-write-timeout", "uint", "5000", "Milliseconds.", "ignored"),
-  row("proxy-read-timeout", "uint", "0", "Milliseconds.", "ignored"),
+  row("proxy-failure-wait", "public", "uint", "5000", "Milliseconds.", "ignored"),
+  row("proxy-refresh-interval", "public", "uint", "30000", "Milliseconds.", "ignored"),
+  row("proxy-dial-timeout", "public", "uint", "1000", "Milliseconds.", "ignored"),
+  row("proxy-write-timeout", "public", "uint", "5000", "Milliseconds.", "ignored"),
+  row("proxy-read-timeout", "public", "uint", "0", "Milliseconds.", "ignored"),
 ];
 
 const unsafe = [
   row(
     "force-new-cluster",
+    "public",
     "bool",
     "false",
     "Force the creation of a new single-member cluster from this member's data.",
   ),
-  row("unsafe-no-fsync", "bool", "false", "Disable fsync. A power failure can then lose data."),
+  row(
+    "unsafe-no-fsync",
+    "public",
+    "bool",
+    "false",
+    "Disable fsync. A power failure can then lose data.",
+  ),
 ];
 
 const startup = [
   row(
     "config-file",
+    "public",
     "string",
     "",
     "Path to a configuration file (YAML or JSON). If set, all other " +
       "flags and environment variables are ignored.",
   ),
-  row("version", "bool", "false", "Print the version and exit."),
+  row("version", "public", "bool", "false", "Print the version and exit."),
 ];
 
 type Setting = (

@@ -7,7 +7,7 @@ import {
   parseInt64,
   parseUint64,
 } from "../../base/go-number.ts";
-import { parseByteSize } from "../../base/parse-byte-size.ts";
+import { parseByteSize, parseIntegerOrSize, SIZE_EXPECTED } from "../../base/parse-byte-size.ts";
 import { withLowerCaseScheme } from "../../state/cluster/index.ts";
 import { readGates } from "./feature-gates.ts";
 import type { FlagRow } from "./flag-row.ts";
@@ -35,6 +35,9 @@ export function readValue(flag: FlagRow, text: string): Parsed<FlagValue> {
       return readUint32(text);
     case "size":
       return readSize(text);
+    case "intSize":
+    case "uintSize":
+      return readIntegerOrSize(text, flag.kind === "intSize" ? parseInt64 : parseUint64);
     case "share":
       return readShare(text);
     case "duration":
@@ -80,7 +83,12 @@ function readUint32(text: string): Parsed<FlagValue> {
 
 function readSize(text: string): Parsed<number> {
   const value = parseByteSize(text);
-  return value === null ? { failure: "must be a size, such as 512M or 2GiB" } : { value };
+  return value === null ? { failure: SIZE_EXPECTED } : { value };
+}
+
+function readIntegerOrSize(text: string, parseInteger: typeof parseInt64): Parsed<number> {
+  const parse = (digits: string) => orParseError(parseInteger(digits, BASE_BY_PREFIX));
+  return numberOf(parseIntegerOrSize(text, parse));
 }
 
 function readShare(text: string): Parsed<number> {

@@ -3,7 +3,7 @@ export { bindErrorText, checkBinds } from "./bind-check.ts";
 export { type MadeConfig, makeConfig } from "./config.ts";
 export { ConfigProblem } from "./config-problem.ts";
 export { defaultHost } from "./default-host.ts";
-export { type FlagKind, type FlagRow, row } from "./flag-row.ts";
+export { type FlagKind, type FlagRow, isSize, row } from "./flag-row.ts";
 export { type Config, FLAG_GROUPS, FLAGS } from "./flag-table.ts";
 export { readValue } from "./flag-values.ts";
 export { type GivenFlags, type Notice, noGivenFlags, warnOf } from "./given-flags.ts";

@@ -9,34 +9,13 @@ import { type GivenFlags, warnOf } from "./given-flags.ts";
 
 export const MISREAD_UNIT = "ignoring a value that is too small to be intended; add a unit";
 
-interface UnitRule {
-  /** Smallest plausible value, in milliseconds or bytes. */
-  readonly min: number;
-  readonly example: string;
-  /** Replacement that removes nothing, if that is not the default. */
-  readonly safe?: string;
-}
-
-const RULES: Readonly<Record<string, UnitRule>> = {
-  "archive-retention": { min: 1000, example: "30d", safe: "0s" },
-  "archive-interval": { min: 1, example: "1s" },
-  "archive-sync-delay": { min: 0.1, example: "200ms" },
-  "archive-restore-test-interval": { min: 100, example: "24h" },
-  "certificate-check-interval": { min: 10, example: "25s" },
-  "idle-exit": { min: 100, example: "5m" },
-  "scrub-interval": { min: 100, example: "1h" },
-  "shutdown-grace-period": { min: 100, example: "60s" },
-  "max-response-bytes": { min: 256, example: "64M" },
-  "memory-limit": { min: 1024 * 1024, example: "900M" },
-  "page-cache-bytes": { min: 4096, example: "64M" },
-};
-
 export function replaceMisreadUnits(given: GivenFlags): void {
-  for (const [setting, { min, example, safe }] of Object.entries(RULES)) {
+  for (const [setting, flag] of FLAGS) {
+    if (flag.unitRule === undefined) continue;
+    const { min, example, safe } = flag.unitRule;
     const text = given.values.get(setting);
     // The reader of the configuration file has appended "ns" to a bare duration.
     if (text === undefined || !/^\d+(?:ns)?$/.test(text)) continue;
-    const flag = FLAGS.get(setting)!;
     const parsed = readValue(flag, text);
     const amount = "value" in parsed ? Number(parsed.value) : 0;
     // 30 days in milliseconds are read as 2.592 seconds.

@@ -1,11 +1,12 @@
 /** Server flags for the audit log, certificates and authentication. */
-import { clusterWide, row } from "./flag-row.ts";
+import { clusterWide, needsUnit, row } from "./flag-row.ts";
 
 export const audit = [
   clusterWide(
     "note",
     row(
       "audit-log",
+      "operator",
       "string",
       "",
       "cairn: path to the audit log, which has one JSON line for each write and each change to users.",
@@ -13,12 +14,19 @@ export const audit = [
   ),
   row(
     "audit-log-prefix",
+    "operator",
     "string",
     "",
     "cairn: audit a write only if it affects keys with this prefix.",
   ),
-  row("audit-log-users", "list", "", "cairn: audit only these users."),
-  row("audit-log-methods", "list", "", "cairn: audit only these methods, such as Put,UserAdd."),
+  row("audit-log-users", "operator", "list", "", "cairn: audit only these users."),
+  row(
+    "audit-log-methods",
+    "operator",
+    "list",
+    "",
+    "cairn: audit only these methods, such as Put,UserAdd.",
+  ),
 ];
 
 /** Reason why the gateway needs no client certificate. */
@@ -26,14 +34,21 @@ const GATEWAY_IDENTITY =
   "the JSON gateway runs inside the member and does not connect to it as a client";
 
 export const security = [
-  row("cert-file", "string", "", "Path to the TLS server certificate for client connections."),
-  row("key-file", "string", "", "Path to the private key for --cert-file."),
+  row(
+    "cert-file",
+    "public",
+    "string",
+    "",
+    "Path to the TLS server certificate for client connections.",
+  ),
+  row("key-file", "public", "string", "", "Path to the private key for --cert-file."),
   clusterWide(
     "note",
-    row("client-cert-auth", "bool", "false", "Require and verify client certificates."),
+    row("client-cert-auth", "public", "bool", "false", "Require and verify client certificates."),
   ),
   row(
     "trusted-ca-file",
+    "public",
     "string",
     "",
     "Path to the CA bundle for verifying client certificates. " +
@@ -41,24 +56,28 @@ export const security = [
   ),
   row(
     "client-crl-file",
+    "public",
     "string",
     "",
     "Path to the revocation list (CRL) for client certificates.",
   ),
   row(
     "client-cert-allowed-cn",
+    "operator",
     "list",
     "",
     "cairn: allowed common names (CN) of client certificates.",
   ),
   row(
     "client-cert-allowed-hostname",
+    "operator",
     "list",
     "",
     "Allowed host names; a client certificate must be valid for one of them.",
   ),
   row(
     "client-cert-file",
+    "public",
     "string",
     "",
     "Path to the client certificate of the JSON gateway.",
@@ -67,6 +86,7 @@ export const security = [
   ),
   row(
     "client-key-file",
+    "public",
     "string",
     "",
     "Path to the private key for --client-cert-file.",
@@ -75,69 +95,117 @@ export const security = [
   ),
   row(
     "auto-tls",
+    "public",
     "bool",
     "false",
     "Generate a self-signed server certificate for client connections.",
   ),
-  row("peer-cert-file", "string", "", "Path to the TLS certificate for peer connections."),
-  row("peer-key-file", "string", "", "Path to the private key for --peer-cert-file."),
+  row(
+    "peer-cert-file",
+    "public",
+    "string",
+    "",
+    "Path to the TLS certificate for peer connections.",
+  ),
+  row("peer-key-file", "public", "string", "", "Path to the private key for --peer-cert-file."),
   clusterWide(
     "note",
-    row("peer-client-cert-auth", "bool", "false", "Require and verify peer certificates."),
+    row(
+      "peer-client-cert-auth",
+      "public",
+      "bool",
+      "false",
+      "Require and verify peer certificates.",
+    ),
   ),
   row(
     "peer-trusted-ca-file",
+    "public",
     "string",
     "",
     "Path to the CA bundle for verifying peer certificates.",
   ),
-  row("peer-cert-allowed-cn", "list", "", "Allowed common names (CN) of peer certificates."),
+  row(
+    "peer-cert-allowed-cn",
+    "operator",
+    "list",
+    "",
+    "Allowed common names (CN) of peer certificates.",
+  ),
   row(
     "peer-cert-allowed-hostname",
+    "operator",
     "list",
     "",
     "Allowed host names; a peer certificate must be valid for one of them.",
   ),
   row(
     "peer-client-cert-file",
+    "public",
     "string",
     "",
     "Path to the client certificate for outgoing peer connections.",
   ),
-  row("peer-client-key-file", "string", "", "Path to the private key for --peer-client-cert-file."),
-  row("peer-auto-tls", "bool", "false", "Generate a self-signed certificate for peer connections."),
-  row("peer-crl-file", "string", "", "Path to the revocation list (CRL) for peer certificates."),
+  row(
+    "peer-client-key-file",
+    "public",
+    "string",
+    "",
+    "Path to the private key for --peer-client-cert-file.",
+  ),
+  row(
+    "peer-auto-tls",
+    "public",
+    "bool",
+    "false",
+    "Generate a self-signed certificate for peer connections.",
+  ),
+  row(
+    "peer-crl-file",
+    "public",
+    "string",
+    "",
+    "Path to the revocation list (CRL) for peer certificates.",
+  ),
   row(
     "peer-skip-client-san-verification",
+    "public",
     "bool",
     "false",
     "Do not check the addresses of peers against their certificates.",
   ),
   row(
     "self-signed-cert-validity",
+    "public",
     "uint",
     "1",
     "Validity period of self-signed certificates in years.",
   ),
-  row(
-    "certificate-check-interval",
-    "duration",
-    "25s",
-    "cairn: interval between checks that the certificates of open " +
-      "connections are still valid; 0 disables the checks.",
+  needsUnit(
+    { min: 10, example: "25s" },
+    row(
+      "certificate-check-interval",
+      "public",
+      "duration",
+      "25s",
+      "cairn: interval between checks that the certificates of open " +
+        "connections are still valid; 0 disables the checks.",
+    ),
   ),
-  row("cipher-suites", "list", "", "Allowed TLS cipher suites, by their Go names."),
-  row("tls-min-version", "string", "TLS1.2", "Minimum TLS version: TLS1.2 or TLS1.3."),
-  row("tls-max-version", "string", "", "Maximum TLS version: TLS1.2 or TLS1.3."),
-  row("cors", "origins", "*", "Origins from which browsers may send requests."),
+  row("cipher-suites", "public", "list", "", "Allowed TLS cipher suites, by their Go names."),
+  row("tls-min-version", "public", "string", "TLS1.2", "Minimum TLS version: TLS1.2 or TLS1.3."),
+  row("tls-max-version", "public", "string", "", "Maximum TLS version: TLS1.2 or TLS1.3."),
+  row("cors", "public", "origins", "*", "Origins from which browsers may send requests."),
   row(
     "host-whitelist",
+    "public",
     "list",
     "*",
     "Allowed values of the Host header in HTTP requests without TLS.",
   ),
   row(
     "auth-token",
+    "operator",
     "string",
     "simple",
     "Type of auth tokens: 'simple', '' for none, or 'jwt,sign-method=RS256,priv-key=FILE,ttl=5m'.",
@@ -146,6 +214,7 @@ export const security = [
     "note",
     row(
       "auth-token-ttl",
+      "public",
       "seconds",
       "300",
       "Seconds, or a duration, after which an unused simple token expires.",
@@ -153,6 +222,6 @@ export const security = [
   ),
   clusterWide(
     "note",
-    row("bcrypt-cost", "uint", "10", "bcrypt cost factor for hashing passwords."),
+    row("bcrypt-cost", "public", "uint", "10", "bcrypt cost factor for hashing passwords."),
   ),
 ];

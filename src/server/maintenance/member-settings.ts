@@ -61,7 +61,7 @@ export interface SettingsReader {
     keepsHistory?: boolean,
   ): string | null;
   /** Returns a value in a form that members of earlier releases can read, too. */
-  storedText(value: string): string;
+  storedText(name: string, value: string): string;
   /** Called when new limits take effect, for parts outside the server. */
   applied(limits: RuntimeLimits, values: ReadonlyMap<string, string>): void;
 }
@@ -71,7 +71,7 @@ export const FIXED_SETTINGS: SettingsReader = {
   known: [],
   read: () => "this member has no settings that can be changed at run time",
   checkChange: () => null,
-  storedText: (value) => value,
+  storedText: (_name, value) => value,
   applied() {},
 };
 
@@ -168,7 +168,7 @@ export class MemberSettings implements Pick<SettingsService, "settingList" | "se
       fail(error);
       return;
     }
-    request.value = reader.storedText(value);
+    request.value = reader.storedText(name, value);
     const waiter = {
       succeed: () => call.succeed({ header: headers.header(0), setting: this.#setting(name) }),
       fail: (error: EtcdError) => call.fail(error),

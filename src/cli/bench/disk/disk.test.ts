@@ -39,7 +39,7 @@ test("under 10 ms is good, over 25 ms bad, between borderline", () => {
 test("sizes are understood as people type them", () => {
   const sizes = ["4096", "64K", "64KiB", "1.5m", "2G", "8kb"].map(parseByteSize);
   expect(sizes).toEqual([4096, 65_536, 65_536, 1_572_864, 2_147_483_648, 8192]);
-  for (const bad of ["", "-1", "x", "1T", "1.3", "64 K"]) expect(parseByteSize(bad)).toBeNull();
+  for (const bad of ["", "-1", "x", "1X", "1.3", "64 K"]) expect(parseByteSize(bad)).toBeNull();
 });
 
 test("a plan divides its time between the series", () => {

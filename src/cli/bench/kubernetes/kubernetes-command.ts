@@ -6,6 +6,7 @@ import {
   durationText,
   ExitError,
   type FlagSet,
+  sizeFlag,
 } from "../../args/index.ts";
 import { CONNECTION_FLAGS, targetOf } from "../connection-flags.ts";
 import { ASCII_FLAG, type BenchContext, styleOf } from "../context.ts";
@@ -51,7 +52,7 @@ export const kubernetesCommand: Command<BenchContext> = {
     durationFlag("list-interval", "time between two list requests for the same namespace", "5m0s"),
     durationFlag("compact-interval", "time between two compactions", "10s"),
     countFlag("seed", "seed for the values and the order of the writes", 1),
-    countFlag(
+    sizeFlag(
       "quota-backend-bytes",
       "the members' database quota (default: the quota that they report, or 2 GiB if they report none)",
       0,
