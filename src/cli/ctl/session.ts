@@ -13,7 +13,7 @@ import {
   rpcErrorText,
 } from "../../client/index.ts";
 import { Nameservers } from "../../io/dns/index.ts";
-import { ExitCode, ExitError, type FlagSet } from "../args/index.ts";
+import { ExitCode, ExitError, type FlagSet, isCalledCairn } from "../args/index.ts";
 import { goQuoteText } from "../output/index.ts";
 import { type ControlContext, logTo } from "./context.ts";
 import { discoverEndpoints } from "./discover-endpoints.ts";
@@ -42,6 +42,10 @@ export interface SessionOptions {
   readonly logsIn?: boolean;
   /** Whether attempts that fail stay out of the log, because the command tells of them itself. */
   readonly isQuiet?: boolean;
+  /** Whether the user may log in with an empty password, in order to detect or replace it. */
+  readonly allowsEmptyPassword?: boolean;
+  /** Whether only the member limits the size of requests, even under the name etcdctl, unless the user sets a limit. */
+  readonly sendsAnySize?: boolean;
 }
 
 /**
@@ -71,7 +75,12 @@ export async function withSession(
 async function openSession(
   context: ControlContext,
   flags: FlagSet,
-  { logsIn = true, isQuiet = false }: SessionOptions,
+  {
+    logsIn = true,
+    isQuiet = false,
+    allowsEmptyPassword = false,
+    sendsAnySize = isCalledCairn(),
+  }: SessionOptions,
 ): Promise<Session> {
   applyEnvironment(context, flags);
   if (flags.flag("debug")) describeFlags(context, flags);
@@ -82,7 +91,7 @@ async function openSession(
       : await discoverEndpoints(context.io.stderr, flags, new Nameservers());
   // If the endpoints come from DNS, their certificates must be for that domain.
   const tls = tlsOptions(flags, flags.flag("insecure-discovery") ? "" : domain);
-  const credentials = await credentialsOf(context, flags);
+  const credentials = await credentialsOf(context, flags, allowsEmptyPassword);
   const printer = newPrinter(flags.text("write-out"), flags.flag("hex"), context.output);
   if (endpoints.length === 0) {
     throw new ExitError(ExitCode.badConnection, "etcdclient: no available endpoints");
@@ -98,7 +107,7 @@ async function openSession(
     keepaliveTimeMs: flags.number("keepalive-time"),
     keepaliveTimeoutMs: flags.number("keepalive-timeout"),
     ...credentials,
-    ...sizeLimits(flags),
+    ...sizeLimits(flags, sendsAnySize),
     onAttemptFailed: (failure) => {
       // The command itself called it off.
       if (failure.code === GrpcCode.Canceled) return;
@@ -151,6 +160,7 @@ export function exitErrorOf(error: unknown, code: number): unknown {
 async function credentialsOf(
   context: ControlContext,
   flags: FlagSet,
+  allowsEmptyPassword: boolean,
 ): Promise<{ user?: string; password?: string; token?: string }> {
   const user = flags.text("user");
   const password = flags.text("password");
@@ -160,13 +170,17 @@ async function credentialsOf(
   if (password !== "") return { user, password };
   const colon = user.indexOf(":");
   const given = colon < 0 ? await askPassword(context.io, "Password: ") : user.slice(colon + 1);
-  // Like etcd's client, does not log in without a password.
-  if (given === "") return {};
+  // Like etcd's client, does not log in without a password, so that a certificate can identify the user.
+  const triesEmpty = allowsEmptyPassword && colon !== 0 && flags.text("cert") === "";
+  if (given === "" && !triesEmpty) return {};
   return { user: colon < 0 ? user : user.slice(0, colon), password: given };
 }
 
-function sizeLimits(flags: FlagSet): { sendBytesMax?: number; receiveBytesMax?: number } {
-  const send = flags.number("max-request-bytes");
+function sizeLimits(
+  flags: FlagSet,
+  sendsAnySize: boolean,
+): { sendBytesMax?: number; receiveBytesMax?: number } {
+  const send = flags.number("max-request-bytes") || (sendsAnySize ? Number.POSITIVE_INFINITY : 0);
   const receive = flags.number("max-recv-bytes");
   return {
     ...(send > 0 ? { sendBytesMax: send } : {}),
@@ -198,15 +212,13 @@ function logAttempt(context: ControlContext, failure: AttemptFailure): void {
   });
 }
 
-const SECRET_FLAGS: readonly string[] = ["password", "user", "auth-jwt-token"];
-
 function describeFlags(context: ControlContext, flags: FlagSet): void {
-  for (const { name, persistent, kind } of flags.specs()) {
+  for (const { name, persistent, kind, isSecret } of flags.specs()) {
     if (!persistent) continue;
     const variable = `ETCDCTL_${name.toUpperCase().replaceAll("-", "_")}`;
     let shown = kind === "list" ? `[${flags.list(name).join(",")}]` : String(flags.text(name));
     if (kind === "duration") shown = `${flags.number(name)}ms`;
-    if (SECRET_FLAGS.includes(name) && shown !== "") shown = goQuoteText("***");
+    if (isSecret && shown !== "") shown = goQuoteText("***");
     context.io.stderr.write(`${variable}=${shown}\n`);
   }
 }

@@ -52,7 +52,7 @@ export const undeleteCommand: Command<ControlContext> = {
     if (format !== "simple" && format !== "json")
       badArguments("undelete supports only the output formats simple and json");
     const moment = momentOf("at", flags.text("at"), context.clock.wallMs());
-    await withSession(context, flags, async (session) => {
+    const work = async (session: Session): Promise<void> => {
       const past = await PastState.open(session, flags, moment);
       const now = await PastState.open(session, flags, NOW);
       try {
@@ -63,7 +63,8 @@ export const undeleteCommand: Command<ControlContext> = {
         await past.close();
         await now.close();
       }
-    });
+    };
+    await withSession(context, flags, work, { sendsAnySize: true });
   },
 };
 

@@ -8,12 +8,18 @@ import {
   type FlagSet,
   stringFlag,
 } from "../args/index.ts";
-import type { CommandIo } from "../output/index.ts";
+import { type CommandIo, warn } from "../output/index.ts";
 import type { ControlContext } from "./context.ts";
 import { askPassword, readPasswordLine } from "./password-prompt.ts";
 import { roleResult } from "./role-commands.ts";
 import { runAuthChange } from "./run-auth-change.ts";
 import { withSession } from "./session.ts";
+
+const EMPTY_NEW_PASSWORD =
+  'the password is empty, so anyone can log in as this user; set one with "user passwd"';
+const EMPTY_CHANGED_PASSWORD =
+  "the password is empty, so this user can no longer log in with a password";
+const OUTER_SPACE = "the password begins or ends with white space, which is part of the password";
 
 const interactive = boolFlag(
   "interactive",
@@ -41,6 +47,7 @@ const add: Command<ControlContext> = {
       await runAuthChange(context, flags, "userAdd", request, `User ${name} created\n`, {
         isQuiet: mayExist,
       });
+      if (password === "" && !options.no_password) warn(context.io, EMPTY_NEW_PASSWORD);
     } catch (error) {
       const exists = error instanceof ExitError && error.message === errUserAlreadyExist.message;
       if (!exists || !mayExist) throw error;
@@ -124,7 +131,9 @@ const changePassword: Command<ControlContext> = {
       "userChangePassword",
       { name, password },
       "Password updated\n",
+      { allowsEmptyPassword: true },
     );
+    if (password === "") warn(context.io, EMPTY_CHANGED_PASSWORD);
   },
 };
 
@@ -193,7 +202,12 @@ async function newUser(
 }
 
 async function readPassword(io: CommandIo, flags: FlagSet, name: string): Promise<string> {
-  if (!flags.flag("interactive")) return readPasswordLine(io);
+  if (!flags.flag("interactive")) {
+    // etcdctl keeps only the first word of the line, which silently weakens a passphrase.
+    const line = await readPasswordLine(io);
+    if (line !== line.trim()) warn(io, OUTER_SPACE);
+    return line;
+  }
   const password = await askPassword(io, `Password of ${name}: `);
   if (password === "") badArguments("empty password");
   const again = await askPassword(io, `Type password of ${name} again for confirmation: `);

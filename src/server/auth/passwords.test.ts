@@ -102,3 +102,12 @@ test("callers that wait for the same wrong password leave room for others", () =
   clock.advance(100);
   expect(answers).toContain(true);
 });
+
+test("attempts with the empty password delay no login", () => {
+  const { clock, answers, login } = open();
+  for (const password of [...new Array(20).fill(""), "right"]) {
+    login(password);
+    clock.advance(50);
+  }
+  expect(answers).toEqual([...new Array(20).fill(false), true]);
+});

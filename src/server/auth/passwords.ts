@@ -120,9 +120,11 @@ export class Passwords {
       others.push(done);
       return true;
     }
-    const waitMs = this.#waitMs(guesser);
+    // `doctor` tries the empty password in every run, which must not delay the administrator's own logins.
+    const isGuess = password !== "";
+    const waitMs = isGuess ? this.#waitMs(guesser) : 0;
     if (waitMs > WAIT_MS_MAX || !this.#pending.take(address)) return false;
-    this.#noteGuess(guesser, waitMs);
+    if (isGuess) this.#noteGuess(guesser, waitMs);
     const askers = [done];
     this.#askers.set(question, askers);
     const answer = (isRight: boolean) => {
@@ -131,7 +133,7 @@ export class Passwords {
       if (askers.length > 1) this.#askerPlaces.giveBack(address, askers.length - 1);
       if (isRight) {
         this.#remember(name, { passwordHash, digest });
-        this.#takeBack(guesser);
+        if (isGuess) this.#takeBack(guesser);
       }
       this.#tell(askers, isRight);
     };

@@ -27,6 +27,7 @@ import { onlyWith } from "../endpoint-commands.ts";
 import { memberPage } from "../member-page.ts";
 import { errorText, isLostAnswer, type Session, withSession } from "../session.ts";
 import { clusterFacts } from "./cluster-facts.ts";
+import { emptyPasswordFindings } from "./empty-passwords.ts";
 import { quorumFinding } from "./lost-quorum.ts";
 import { waitingFindings } from "./waiting-members.ts";
 
@@ -70,7 +71,11 @@ export const doctorCommand: Command<ControlContext> = {
       else if (own !== null) findings.push(own);
       report(context, CLUSTER_CHECKS, findings, isJson, unchecked.sort());
     };
-    await withSession(context, flags, work, { logsIn: false, isQuiet: true });
+    await withSession(context, flags, work, {
+      logsIn: false,
+      isQuiet: true,
+      allowsEmptyPassword: true,
+    });
   },
 };
 
@@ -85,7 +90,7 @@ async function clusterFindings(session: Session, unchecked: string[]): Promise<N
   try {
     await session.client.logIn();
     isLoggedIn = true;
-    return findingsOf(CLUSTER_CHECKS, await clusterFacts(session, unchecked));
+    return await checkCluster(session, unchecked);
   } catch (error) {
     if (!(error instanceof EtcdError)) throw error;
     if (error.message === errNotSupportedForLearner.message) {
@@ -105,6 +110,13 @@ async function clusterFindings(session: Session, unchecked: string[]): Promise<N
   }
 }
 
+async function checkCluster(session: Session, unchecked: string[]): Promise<NamedFinding[]> {
+  const facts = await clusterFacts(session, unchecked);
+  const canLogIn = facts.isAuthEnabled && facts.hasQuorum;
+  const passwords = canLogIn ? await emptyPasswordFindings(session, unchecked) : [];
+  return [...findingsOf(CLUSTER_CHECKS, facts), ...passwords];
+}
+
 /** A learner rejects the doctor's requests, so they go to a voter that it names, if one answers. */
 async function findingsThroughLearner(
   session: Session,
@@ -113,11 +125,11 @@ async function findingsThroughLearner(
   for (const endpoint of await voterEndpoints(session)) {
     const notes: string[] = [];
     try {
-      const facts = await onlyWith(session, endpoint, (client) =>
-        clusterFacts({ ...session, client, endpoints: [endpoint] }, notes),
+      const findings = await onlyWith(session, endpoint, (client) =>
+        checkCluster({ ...session, client, endpoints: [endpoint] }, notes),
       );
       unchecked.push(...notes);
-      return findingsOf(CLUSTER_CHECKS, facts);
+      return findings;
     } catch (error) {
       if (!(error instanceof EtcdError)) throw error;
     }

@@ -34,7 +34,7 @@ export function withTransferSession(
       const reasons = [...session.failures].map(([endpoint, text]) => ` (${endpoint}: ${text})`);
       throw new ExitError(ExitCode.error, errorText(error) + reasons.join(""));
     });
-  return withSession(context, flags, run, { isQuiet: true });
+  return withSession(context, flags, run, { isQuiet: true, sendsAnySize: true });
 }
 
 /** Runs `work` with a signal that the first SIGINT, SIGTERM or SIGHUP aborts. A second one ends the process. */

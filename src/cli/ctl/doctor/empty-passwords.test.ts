@@ -1,0 +1,35 @@
+import { expect } from "bun:test";
+import { longTest } from "../../../../test/support/long-test.ts";
+import { startControlMember } from "../testing/control-member.ts";
+
+longTest(
+  "doctor reports empty root passwords to administrators only, until they are replaced",
+  async () => {
+    await using member = await startControlMember();
+    const { run } = member;
+    const warned = { code: 0, stderr: expect.stringMatching(/^Warning: the password is empty/) };
+    for (const user of ["root --interactive=false", "ops:", "guest:"]) {
+      expect(await run(`etcdctl user add ${user}`)).toMatchObject(warned);
+    }
+    for (const user of ["admin:a", "app:a", "machine --no-password"]) {
+      expect(await run(`etcdctl user add ${user}`)).toMatchObject({ code: 0, stderr: "" });
+    }
+    for (const user of ["root", "ops", "admin", "machine"])
+      await run(`etcdctl user grant-role ${user} root`);
+    await run("etcdctl auth enable");
+    const reported = async (user) => {
+      const { stdout } = await run(`cairn doctor --user=${user}`);
+      expect(stdout).not.toContain("did not finish");
+      return stdout.match(/\w+(?= has the role root and an empty password)/g);
+    };
+    for (const user of ["admin:a", "root:"]) expect(await reported(user)).toEqual(["ops", "root"]);
+    for (const user of ["", "app:a", "root:wrong"]) expect(await reported(user)).toBeNull();
+
+    await run("cairn user passwd root --user=root: --interactive=false", "new");
+    expect(await reported("root:new")).toEqual(["ops"]);
+    expect(await run("cairn user passwd ops --user=root:new --interactive=false")).toMatchObject(
+      warned,
+    );
+    expect(await reported("root:new")).toBeNull();
+  },
+);
