@@ -1,4 +1,7 @@
-/** The command blocks of the pages that users read: what stands in a fence without a language, or is indented by four. */
+/**
+ * The commands in the manual. An `sh` block is run as a whole. In a `console` block, each command follows a "$ " prompt,
+ * and the lines below it are its output.
+ */
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { trackedTextFiles } from "../../lint/source-files.ts";
@@ -8,10 +11,12 @@ export interface CommandBlock {
   readonly page: string;
   readonly line: number;
   readonly text: string;
+  /** The output that the page shows, if it shows any. */
+  readonly output?: string;
 }
 
-const FENCE = /^ *```(\w*)$/;
-const INDENT = "    ";
+const FENCED = /^( *)```(\w*)\n(.*?)^ *```$/gms;
+const COMMAND_AND_OUTPUT = /^\$ ((?:.*\\\n)*.*)\n((?:(?!\$ ).*\n)*)/gm;
 /** Pages that show bytes and words on the wire, and changes of the past. */
 const WITHOUT_COMMANDS = /^(docs\/internals\/formats\/|src\/|test\/|CHANGELOG)/;
 
@@ -24,26 +29,34 @@ export function allCommandBlocks(): CommandBlock[] {
 
 /** Returns the text of each fenced block of a page that has the given language. */
 export function blocksIn(language: string, page: string): string[] {
-  const text = readFileSync(join(repositoryDirectory, page), "utf8");
-  const fence = new RegExp(`^\`{3}${language}\\n(.*?)^\`{3}$`, "gms");
-  return Array.from(text.matchAll(fence), ([, block]) => block);
+  return codeBlocksOf(page)
+    .filter((block) => block.language === language)
+    .map(({ text }) => text);
 }
 
 export function commandBlocksOf(page: string): CommandBlock[] {
-  const lines = readFileSync(join(repositoryDirectory, page), "utf8").split("\n");
-  const blocks: CommandBlock[] = [];
-  for (let at = 0; at < lines.length; at++) {
-    const fence = FENCE.exec(lines[at]!);
-    const isIndented = lines[at]!.startsWith(INDENT) && (lines[at - 1] ?? "") === "";
-    if (fence === null && !isIndented) continue;
-    const start = fence === null ? at : at + 1;
-    const isOver = (line: string) =>
-      fence === null ? line !== "" && !line.startsWith(INDENT) : FENCE.test(line);
-    at = start;
-    while (at < lines.length && !isOver(lines[at]!)) at++;
-    if (fence !== null && fence[1] !== "") continue;
-    const text = lines.slice(start, at).map((line) => (fence === null ? line.slice(4) : line));
-    blocks.push({ page, line: start + 1, text: text.join("\n").trim() });
-  }
-  return blocks;
+  return codeBlocksOf(page).flatMap(({ language, line, text }) => {
+    if (language === "sh" || language === "") return [{ page, line, text: text.trim() }];
+    if (language !== "console") return [];
+    return Array.from(text.matchAll(COMMAND_AND_OUTPUT), ({ 1: command, 2: output, index }) => ({
+      page,
+      line: line + lineCount(text.slice(0, index)),
+      text: command,
+      output,
+    }));
+  });
+}
+
+/** Returns the fenced blocks of a page, without the indentation that they have in a list. */
+export function codeBlocksOf(page: string) {
+  const source = readFileSync(join(repositoryDirectory, page), "utf8");
+  return Array.from(source.matchAll(FENCED), ({ 1: indent, 2: language, 3: body, index }) => ({
+    language,
+    line: lineCount(source.slice(0, index)) + 2,
+    text: body.replace(new RegExp(`^${indent}`, "gm"), ""),
+  }));
+}
+
+function lineCount(text: string): number {
+  return text.split("\n").length - 1;
 }

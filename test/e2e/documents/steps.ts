@@ -224,6 +224,7 @@ until curl -sf localhost:2379/health >/dev/null; do sleep 0.1; done`,
       "cairn follow": { before: KEY_IS_MIRRORED, until: SERVES.until },
     },
   },
+  "docs/internals/releases.md": { steps: { cosign: { elsewhere: "needs a signed release" } } },
   "docs/reference/limits.md": { before: ONE_MEMBER },
   "docs/guides/backup-and-restore.md": {
     steps: {
