@@ -20,8 +20,8 @@ const ROWS: readonly Row[] = [
     "deadlines",
     "same-state",
     "state/lease/lease-loader.ts",
-    "DeadlineMs, TtlMs, Rule, DetachedAt));",
-    "DeadlineMs, 0, Rule, DetachedAt));",
+    "DeadlineMs, TtlMs, Rule, DetachedAt);",
+    "DeadlineMs, 0, Rule, DetachedAt);",
   ],
   [
     "a lease outlives its deleted key",

@@ -37,8 +37,6 @@ export class LeaseOracle {
   readonly onGone: (lease: bigint) => void;
   /** Judges the leases that have a deadline. */
   ttls: TtlPromises | null = null;
-  /** Each member raises a TTL to its own minimum, as in etcd, so only the smallest one is promised. */
-  readonly #ttlSecondsMin: number;
   renewals = 0;
   expiries = 0;
 
@@ -48,7 +46,6 @@ export class LeaseOracle {
     options: {
       clockDriftMax: number;
       ttlSecondsMax: number;
-      ttlSecondsMin?: number;
       onGone: (lease: bigint) => void;
     },
   ) {
@@ -56,7 +53,6 @@ export class LeaseOracle {
     this.#recorder = recorder;
     this.#clockDriftMax = options.clockDriftMax;
     this.#ttlSecondsMax = options.ttlSecondsMax;
-    this.#ttlSecondsMin = options.ttlSecondsMin ?? Number.POSITIVE_INFINITY;
     this.onGone = options.onGone;
   }
 
@@ -107,8 +103,7 @@ export class LeaseOracle {
       if (ttlSeconds > 0) {
         this.renewals++;
         if (this.ttls?.knows(id)) this.ttls.renewed(id, calledMs);
-        const promised = Math.min(ttlSeconds, Math.max(lease.ttlSeconds, this.#ttlSecondsMin));
-        this.#extend(lease, calledMs, promised);
+        this.#extend(lease, calledMs, ttlSeconds);
       } else if (ttlSeconds === 0) {
         this.#checkExpired(`${member.name} reports the expiry of`, id, lease);
         this.onGone(id);

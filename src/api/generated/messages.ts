@@ -4358,6 +4358,7 @@ export interface Lease {
   TtlMs?: number | undefined;
   Rule?: number | undefined;
   DetachedAt?: number | undefined;
+  RaisedBy?: number | undefined;
 }
 export interface LeaseInit {
   ID?: bigint | undefined;
@@ -4368,6 +4369,7 @@ export interface LeaseInit {
   TtlMs?: number | undefined;
   Rule?: number | undefined;
   DetachedAt?: number | undefined;
+  RaisedBy?: number | undefined;
 }
 function readLease(end: number): Lease {
   const message: Lease = {
@@ -4388,6 +4390,7 @@ function readLease(end: number): Lease {
       case 8016: message.TtlMs = reader.int64(end); break;
       case 8024: message.Rule = reader.int64(end); break;
       case 8032: message.DetachedAt = reader.int64(end); break;
+      case 8040: message.RaisedBy = reader.int64(end); break;
       default: reader.skip(tag, end);
     }
   }
@@ -4406,6 +4409,7 @@ export function encodeLease(writer: ProtoWriter, message: LeaseInit): void {
   if (message.TtlMs !== undefined) { writer.varint32(8016); writer.int64(message.TtlMs); }
   if (message.Rule !== undefined) { writer.varint32(8024); writer.int64(message.Rule); }
   if (message.DetachedAt !== undefined) { writer.varint32(8032); writer.int64(message.DetachedAt); }
+  if (message.RaisedBy !== undefined) { writer.varint32(8040); writer.int64(message.RaisedBy); }
 }
 
 export interface LeaseInternalRequest {

@@ -575,6 +575,7 @@ export const MESSAGE_FIELDS: Record<string, readonly FieldRow[]> = {
     { name: "TtlMs", number: 1002, type: "int64", repeated: false, optional: true },
     { name: "Rule", number: 1003, type: "int64", repeated: false, optional: true },
     { name: "DetachedAt", number: 1004, type: "int64", repeated: false, optional: true },
+    { name: "RaisedBy", number: 1005, type: "int64", repeated: false, optional: true },
   ],
   LeaseInternalRequest: [
     { name: "LeaseTimeToLiveRequest", number: 1, type: "message:LeaseTimeToLiveRequest", repeated: false },

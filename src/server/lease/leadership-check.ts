@@ -8,7 +8,7 @@
  * The first half of a linearizable read confirms this, because it asks a majority. The confirmation is valid from the
  * time of the question on the monotonic clock, so it has expired when a suspended process wakes up.
  * One question serves all renewals of half an election timeout. (etcd asks only after its ticks
- * were late.)
+ * were late.) A slower confirmation still serves the renewals that waited for it, but they promise less time.
  */
 import type { EtcdError } from "../../api/index.ts";
 import type { Clock } from "../../io/index.ts";
@@ -24,6 +24,13 @@ export interface LeadershipCheckParts {
   readonly clock: Clock;
   readonly transport?: Pick<PeerTransport, "shortestElectionTimeoutMs">;
   readonly electionTimeoutMs: number;
+}
+
+/** Returns the shortest election timeout among this member and those that it has met. */
+export function shortestElectionTimeoutMs(parts: LeadershipCheckParts): number {
+  const { transport, electionTimeoutMs } = parts;
+  const othersMs = transport?.shortestElectionTimeoutMs?.() ?? electionTimeoutMs;
+  return Math.min(electionTimeoutMs, othersMs);
 }
 
 export class LeadershipCheck {
@@ -43,15 +50,20 @@ export class LeadershipCheck {
     return reads.isLeadershipKnown(arrivedMs);
   }
 
-  #validMs(): number {
-    const { transport, electionTimeoutMs } = this.#parts;
-    const othersMs = transport?.shortestElectionTimeoutMs?.() ?? electionTimeoutMs;
-    return VALID_ELECTIONS * Math.min(electionTimeoutMs, othersMs);
+  /**
+   * Returns the whole seconds by which a promise must be shortened because the latest confirmation has expired, or
+   * Infinity if this member may promise nothing.
+   */
+  overdueSeconds(arrivedMs: number): number {
+    const { node, reads, clock } = this.#parts;
+    if (this.isConfirmed(arrivedMs)) return 0;
+    if (node.term() !== this.#term || reads.isFenced(arrivedMs)) return Infinity;
+    return Math.ceil((clock.monotonicMs() - this.#validUntilMs) / 1000);
   }
 
   /**
-   * Asks a majority. `done` gets true if this member may now promise a time to live, or an error if no majority
-   * responds. It gets false if another member leads, or if the confirmation came so late that it has expired.
+   * Asks a majority. `done` gets true if it confirms this member, false if another member leads, or an error if no
+   * majority responds.
    */
   confirm(done: (leads: boolean | EtcdError) => void): void {
     const { node, reads, clock } = this.#parts;
@@ -64,8 +76,8 @@ export class LeadershipCheck {
         done(false);
       } else {
         this.#term = term;
-        this.#validUntilMs = askedMs + this.#validMs();
-        done(this.isConfirmed(askedMs));
+        this.#validUntilMs = askedMs + VALID_ELECTIONS * shortestElectionTimeoutMs(this.#parts);
+        done(!reads.isFenced(askedMs));
       }
     });
   }

@@ -10,7 +10,7 @@
 import { type EtcdError, encodeLeaseCheckpointRequest, errNotPrimary } from "../../api/index.ts";
 import type { Background, Clock } from "../../io/index.ts";
 import { MEMBER_ITSELF } from "../../state/auth/index.ts";
-import { LEASE_TTL_SECONDS_MAX, type Lessor } from "../../state/lease/index.ts";
+import { LEASE_TTL_SECONDS_MAX, type Lessor, promisedSeconds } from "../../state/lease/index.ts";
 import { CommandKind } from "../../state/machine/index.ts";
 import type { NodeView } from "../replication/node-view.ts";
 import type { Proposer } from "../requests/proposer.ts";
@@ -19,7 +19,7 @@ import type { LeadershipCheck } from "./leadership-check.ts";
 import type { LeaseExpiry } from "./lease-expiry.ts";
 import type { PendingLeases } from "./pending-leases.ts";
 
-/** Result instead of seconds for a lease that has expired or is being revoked. */
+/** Result instead of seconds for a lease that may have expired or is being revoked. Its renewal is retried. */
 export const REVOKING = -1;
 /** Result instead of seconds for a lease that does not exist. */
 export const NO_LEASE = 0;
@@ -96,14 +96,14 @@ export class LeaseRenewer {
   }
 
   /** Answers the batch, or gets what is missing for that and is called again. */
-  #attempt(batch: Batch): void {
+  #attempt(batch: Batch, isJustConfirmed: boolean = false): void {
     const { node, check, background } = this.#parts;
     if (!node.isLeader() || node.term() !== batch.term) {
       batch.done("not-leading");
       return;
     }
     if (!this.#pending.catchUp()) {
-      background.run(this.#pending.catchUpSteps(), () => this.#attempt(batch));
+      background.run(this.#pending.catchUpSteps(), () => this.#attempt(batch, isJustConfirmed));
       return;
     }
     // The leases are extended before anything is promised, so that none expires during a wait.
@@ -112,7 +112,9 @@ export class LeaseRenewer {
     const isDoubtful = !batch.isFresh && verdicts.some(({ seconds }) => seconds === NO_LEASE);
     // The entry that moves a deadline binds every later leader, so it needs no confirmation.
     const isPromise = verdicts.some(({ hasDeadline }) => hasDeadline !== true);
-    if (isDoubtful || (isPromise && !check.isConfirmed(batch.arrivedMs))) {
+    const overdueSeconds = isPromise ? check.overdueSeconds(batch.arrivedMs) : 0;
+    // On a slow link, another confirmation would be just as late.
+    if (isDoubtful || (overdueSeconds > 0 && !isJustConfirmed)) {
       this.#confirm(batch);
       return;
     }
@@ -128,14 +130,15 @@ export class LeaseRenewer {
       this.#parts.deadlines.renew(withDeadline, { succeed, fail: batch.done });
       return;
     }
-    for (const { seconds } of verdicts) if (seconds > 0) this.renewedCount++;
-    batch.done(verdicts.map(({ seconds }) => seconds));
+    const results = verdicts.map((verdict) => shortenedSeconds(verdict, overdueSeconds));
+    for (const seconds of results) if (seconds > 0) this.renewedCount++;
+    batch.done(results);
   }
 
   #confirm(batch: Batch): void {
     this.#parts.check.confirm((leads) => {
       batch.isFresh = true;
-      if (leads === true) this.#attempt(batch);
+      if (leads === true) this.#attempt(batch, true);
       else batch.done(leads === false ? "not-leading" : errNotPrimary);
     });
   }
@@ -174,7 +177,7 @@ export class LeaseRenewer {
     if (lease === undefined && (grantSeconds === null || grantSeconds > LEASE_TTL_SECONDS_MAX)) {
       return { seconds: NO_LEASE, isCheckpointed: false };
     }
-    const ttlSeconds = lease?.ttlSeconds ?? Math.max(grantSeconds!, lessor.ttlSecondsMin);
+    const ttlSeconds = lease === undefined ? Math.max(grantSeconds!, 1) : promisedSeconds(lease);
     const limitSeconds = Math.min(lease?.remainingTtlSeconds || Infinity, checkpointSeconds);
     return {
       seconds: Math.min(ttlSeconds, limitSeconds),
@@ -182,4 +185,10 @@ export class LeaseRenewer {
       hasDeadline: hasDeadline || (lease?.deadlineMs ?? 0) > 0,
     };
   }
+}
+
+/** Deducts the time for which another leader may already have been running the lease's timer. */
+function shortenedSeconds({ seconds, hasDeadline }: Verdict, overdueSeconds: number): number {
+  if (seconds <= 0 || hasDeadline) return seconds;
+  return seconds > overdueSeconds ? seconds - overdueSeconds : REVOKING;
 }

@@ -6,7 +6,7 @@ import type { EtcdError, LeaseTimeToLiveResponseInit, UnaryCall } from "../../ap
 import { budget, type Steps } from "../../base/budget.ts";
 import type { Background, Clock } from "../../io/index.ts";
 import type { PeerTransport } from "../../peer/index.ts";
-import type { Lessor } from "../../state/lease/index.ts";
+import { type Lessor, promisedSeconds } from "../../state/lease/index.ts";
 import type { NodeView } from "../replication/node-view.ts";
 import type { Reads } from "../replication/reads.ts";
 import type { HeaderFactory } from "../requests/header-factory.ts";
@@ -174,10 +174,13 @@ export class LeaseTimesTeller {
     const lease = lessor.get(id);
     if (lease === undefined) return NO_TIMES;
     const limitSeconds = lease.deadlineMs > 0 ? deadlines.secondsUntil(lease.deadlineMs) : Infinity;
+    const secondsGranted = promisedSeconds(lease);
+    const keptSeconds = lease.raisedBySeconds > 0 ? secondsGranted : Infinity;
+    const seconds = Math.min(limitSeconds, keptSeconds, lessor.remainingSeconds(lease));
     return {
       // An expired lease has 0 seconds left until it is revoked.
-      secondsLeft: Math.max(0, Math.floor(Math.min(limitSeconds, lessor.remainingSeconds(lease)))),
-      secondsGranted: lease.ttlSeconds,
+      secondsLeft: Math.max(0, Math.floor(seconds)),
+      secondsGranted,
       keys: [],
     };
   }

@@ -186,21 +186,30 @@ test("a leader that a majority has not confirmed lately asks before it promises 
   expect(stream.error).toBe(errNotPrimary);
 });
 
-test("a renewal outlasts confirmations that have expired when they arrive", () => {
-  const { members, clock, one, grant } = threeMembers();
-  members.lead(1, 1n);
-  grant(7n, 60);
-  one.readsReady = false;
-  one.waitingReads = [];
-  const { requests, answers } = one.openStream();
-  requests.send(7n);
-  for (const delayMs of [600, 600, 600, 600, 5]) {
-    clock.advance(delayMs);
-    expect(answers()).toEqual([]);
-    one.finishReads(null);
-  }
-  expect(answers()).toEqual(["7: 60"]);
-});
+test.each([
+  [60, [400], 60],
+  [60, [600], 59],
+  [60, [2600], 57],
+  [2, [1600, 600], 1],
+])(
+  "a lease of %d s whose confirmations take %j ms is renewed for %d s",
+  (ttl, delaysMs, seconds) => {
+    const { members, clock, one, grant } = threeMembers();
+    members.lead(1, 1n);
+    grant(7n, ttl);
+    one.readsReady = false;
+    one.waitingReads = [];
+    const { requests, answers } = one.openStream();
+    requests.send(7n);
+    for (const delayMs of delaysMs) {
+      while (one.waitingReads.length === 0) clock.advance(1);
+      clock.advance(delayMs);
+      expect(answers()).toEqual([]);
+      one.finishReads(null);
+    }
+    expect(answers()).toEqual([`7: ${seconds}`]);
+  },
+);
 
 test("a lease that the leader has not applied yet is looked for again after a read", () => {
   const { members, clock, one, two } = threeMembers();

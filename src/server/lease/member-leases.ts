@@ -26,7 +26,7 @@ import {
 import { type Background, type Clock, ResponsiveClock } from "../../io/index.ts";
 import type { Store } from "../../mvcc/index.ts";
 import type { PeerTransport } from "../../peer/index.ts";
-import { LEASE_TTL_SECONDS_MAX, type Lessor } from "../../state/lease/index.ts";
+import { LEASE_TTL_SECONDS_MAX, type Lessor, ttlSecondsMinFor } from "../../state/lease/index.ts";
 import { CommandKind, leaseGrantCost, leaseNeed } from "../../state/machine/index.ts";
 import type { Access } from "../access/access.ts";
 import type { MemoryGuard } from "../memory/memory-guard.ts";
@@ -37,7 +37,7 @@ import type { HeaderFactory } from "../requests/header-factory.ts";
 import type { PeerRequests } from "../requests/peer-requests.ts";
 import type { Proposer } from "../requests/proposer.ts";
 import type { Deadlines } from "./deadlines.ts";
-import { LeadershipCheck } from "./leadership-check.ts";
+import { LeadershipCheck, shortestElectionTimeoutMs } from "./leadership-check.ts";
 import type { LeaseExpiry } from "./lease-expiry.ts";
 import type { LeaseIdSource } from "./lease-id-source.ts";
 import { LeaseLists } from "./lease-lists.ts";
@@ -111,6 +111,8 @@ export class MemberLeases implements LeaseService, RenewalStreamOwner {
     const waiter = admission.admit(this.#grant, request, call, call, null);
     if (waiter === null) return;
     if (request.ID === 0n) request.ID = leaseIds.next((id) => lessor.has(id));
+    // Every member applies at least this minimum anyway, but only the TTL in the log can be promised.
+    request.TTL = Math.max(request.TTL, ttlSecondsMinFor(shortestElectionTimeoutMs(this.#parts)));
     proposer.propose(CommandKind.leaseGrant, encodeLeaseGrantRequest, request, call, waiter);
   }
 

@@ -1,4 +1,4 @@
-export { expiryOf, type Lease, LeaseRule } from "./lease.ts";
+export { expiryOf, type Lease, LeaseRule, promisedSeconds, ttlSecondsMinFor } from "./lease.ts";
 export type { LeaseLoader } from "./lease-loader.ts";
 export {
   LEASE_TTL_SECONDS_MAX,

@@ -7,7 +7,7 @@ import { budget } from "../../base/budget.ts";
 import type { Cursor, Database } from "../../database/index.ts";
 import { AttachedKeys } from "./attached-keys.ts";
 import { ExpiryQueue } from "./expiry-queue.ts";
-import { newLease } from "./lease.ts";
+import { newLease, raiseTtl } from "./lease.ts";
 import { LeaseTable } from "./lease-table.ts";
 
 export class LeaseLoader {
@@ -33,9 +33,11 @@ export class LeaseLoader {
       if (!found) return true;
       const row = decodeLease(this.#cursor.value());
       const { ID, TTL, DeadlineMs, TtlMs, Rule, DetachedAt } = row;
-      const ttlSeconds = TtlMs ? TTL : Math.max(TTL, this.#ttlSecondsMin);
       const remaining = row.CheckpointedTTL || row.RemainingTTL;
-      this.leases.set(newLease(ID, ttlSeconds, remaining, DeadlineMs, TtlMs, Rule, DetachedAt));
+      const lease = newLease(ID, TTL, remaining, DeadlineMs, TtlMs, Rule, DetachedAt);
+      lease.raisedBySeconds = row.RaisedBy ?? 0;
+      if (!TtlMs) raiseTtl(lease, this.#ttlSecondsMin);
+      this.leases.set(lease);
       if (DeadlineMs > 0) this.deadlines.add(DeadlineMs, ID);
       if (DetachedAt) this.detached.add(DetachedAt, ID);
     } while (!budget.isSpent());

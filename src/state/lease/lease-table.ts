@@ -14,7 +14,8 @@ const DEADLINE_AT = 52;
 const TTL_MS_AT = 60;
 const DETACHED_AT = 68;
 const RULE_AT = 76;
-const RECORD_BYTES = 77;
+const RAISED_BY_AT = 77;
+const RECORD_BYTES = 79;
 
 const record = new Uint8Array(RECORD_BYTES);
 const view = new DataView(record.buffer);
@@ -58,6 +59,7 @@ export class LeaseTable {
     view.setFloat64(TTL_MS_AT, lease.ttlMs);
     view.setFloat64(DETACHED_AT, lease.detachedAt);
     view.setUint8(RULE_AT, lease.rule);
+    view.setUint16(RAISED_BY_AT, lease.raisedBySeconds);
     if (exists) records.bytes.set(record, records.start);
     else records.add(record, RECORD_BYTES);
   }
@@ -72,6 +74,7 @@ export class LeaseTable {
     return {
       id: view.getBigInt64(0),
       ttlSeconds: view.getFloat64(TTL_AT),
+      raisedBySeconds: view.getUint16(RAISED_BY_AT),
       ttlMs: view.getFloat64(TTL_MS_AT),
       remainingTtlSeconds: view.getFloat64(REMAINING_AT),
       deadlineMs: view.getFloat64(DEADLINE_AT),

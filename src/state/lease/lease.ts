@@ -18,6 +18,8 @@ export interface Lease {
   readonly id: bigint;
   /** Granted time to live in seconds, to which a renewal returns. */
   ttlSeconds: number;
+  /** Part of `ttlSeconds` that a member added to reach its own minimum. Other members may not have added it. */
+  raisedBySeconds: number;
   /** Exact time to live if the lease belongs to a put with a TTL, and otherwise 0. */
   ttlMs: number;
   /** Seconds that were left at the last checkpoint, or 0. A new leader begins with these. */
@@ -50,6 +52,7 @@ export function newLease(
   return {
     id,
     ttlSeconds,
+    raisedBySeconds: 0,
     ttlMs,
     remainingTtlSeconds,
     deadlineMs,
@@ -60,6 +63,26 @@ export function newLease(
     revokeIndex: 0,
     promotion: 0,
   };
+}
+
+/** Shortest lease in election timeouts, as in etcd. */
+const TTL_ELECTIONS_MIN = 1.5;
+
+/** Returns the minimum TTL of a member with this election timeout, in whole seconds. */
+export function ttlSecondsMinFor(electionTimeoutMs: number): number {
+  return Math.ceil((TTL_ELECTIONS_MIN * electionTimeoutMs) / 1000);
+}
+
+/** Raises the TTL of a lease to this member's minimum. */
+export function raiseTtl(lease: Lease, ttlSecondsMin: number): void {
+  const addedSeconds = Math.max(0, ttlSecondsMin - lease.ttlSeconds);
+  lease.ttlSeconds += addedSeconds;
+  lease.raisedBySeconds += addedSeconds;
+}
+
+/** Returns the TTL that every member honors whatever its settings, which is the one that clients are told. */
+export function promisedSeconds({ ttlSeconds, raisedBySeconds }: Readonly<Lease>): number {
+  return ttlSeconds - raisedBySeconds;
 }
 
 /** Returns the expiry of a lease that has a deadline. */

@@ -11,7 +11,7 @@ import { budget, type Steps } from "../../base/budget.ts";
 import type { Database } from "../../database/index.ts";
 import { AttachedKeys, type KeyCover } from "./attached-keys.ts";
 import { ExpiryQueue } from "./expiry-queue.ts";
-import { expiryOf, type Lease, LeaseRule, newLease } from "./lease.ts";
+import { expiryOf, type Lease, LeaseRule, newLease, raiseTtl } from "./lease.ts";
 import { LeaseLoader } from "./lease-loader.ts";
 import { LeaseTable } from "./lease-table.ts";
 
@@ -153,7 +153,8 @@ export class Lessor {
   grant(id: bigint, ttlSeconds: number, startMs: number = 0): Readonly<Lease> | GrantProblem {
     if (ttlSeconds > LEASE_TTL_SECONDS_MAX) return "ttl-too-large";
     if (this.#leases.has(id)) return "exists";
-    const lease = newLease(id, Math.max(ttlSeconds, this.ttlSecondsMin), 0, 0);
+    const lease = newLease(id, Math.max(ttlSeconds, 1), 0, 0);
+    raiseTtl(lease, this.ttlSecondsMin);
     if (startMs > 0) this.#setDeadline(lease, startMs + lease.ttlSeconds * 1000);
     this.#start(lease);
     this.#granted(lease.ttlSeconds);
@@ -207,6 +208,7 @@ export class Lessor {
     if (isRecorded) lease.rule = isOfEarlierRelease ? LeaseRule.recorded : LeaseRule.ofPut;
     lease.ttlMs = ttlMs;
     lease.ttlSeconds = Math.ceil(ttlMs / 1000);
+    lease.raisedBySeconds = 0;
     lease.revokeIndex = 0;
     this.#setDeadline(lease, startMs + ttlMs);
     this.#start(lease);
@@ -530,6 +532,7 @@ export class Lessor {
       TtlMs: lease.ttlMs || undefined,
       Rule: lease.rule || undefined,
       DetachedAt: lease.detachedAt || undefined,
+      RaisedBy: lease.raisedBySeconds || undefined,
     });
     this.#database.put("lease", leaseKey(lease.id), writer.finish());
   }

@@ -15,7 +15,7 @@ import type { Database } from "../../database/index.ts";
 import type { Store, WriteTimes } from "../../mvcc/index.ts";
 import type { AuthStore } from "../auth/index.ts";
 import type { Alarms } from "../cluster/index.ts";
-import type { Lessor } from "../lease/index.ts";
+import { type Lessor, promisedSeconds } from "../lease/index.ts";
 import { type Command, CommandKind } from "./command.ts";
 import type { ApplyCounters } from "./counters.ts";
 import type { IdempotencyRecords } from "./idempotency-records.ts";
@@ -60,7 +60,7 @@ export class LeaseCommands {
     if (lease === "exists") return errLeaseExist;
     if (lease === "ttl-too-large") return errLeaseTTLTooLarge;
     this.#counters.leasesGranted++;
-    return { header: { revision: store.revision() }, ID: lease.id, TTL: lease.ttlSeconds };
+    return { header: { revision: store.revision() }, ID: lease.id, TTL: promisedSeconds(lease) };
   }
 
   /**
