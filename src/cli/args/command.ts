@@ -24,6 +24,10 @@ export interface Command<Context> {
   readonly examples?: readonly (readonly [purpose: string, line: string])[];
   /** Number of arguments, for commands whose argument count is checked before they run. */
   readonly wordCount?: number;
+  /** Number of arguments after which the command ignores the rest. It is 0 if `usage` shows no arguments. */
+  readonly wordsMax?: number;
+  /** Position of the argument that is the end of a key range. */
+  readonly rangeEndAt?: number;
   readonly flags?: readonly FlagSpec[];
   readonly commands?: readonly Command<Context>[];
   /** All of `commands` in groups, for programs with too many commands for one list. */

@@ -7,6 +7,7 @@ export {
   parseUint64,
 } from "../../base/go-number.ts";
 export { calledName, isCalledCairn } from "./called-name.ts";
+export { checkArguments, warnOfIgnored } from "./check-arguments.ts";
 export { cobraHelp, flagUsages, groupedHelp, groupedUsage } from "./cobra-help.ts";
 export type { Command, CommandGroup, CommandPath } from "./command.ts";
 export { inheritedFlags, localFlags } from "./command.ts";

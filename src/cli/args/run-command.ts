@@ -3,6 +3,7 @@
  * that the Go programs use, and turns ExitError into the exit code.
  */
 import type { CommandIo } from "../output/command-io.ts";
+import { checkArguments, warnOfIgnored } from "./check-arguments.ts";
 import {
   type Command,
   type CommandPath,
@@ -53,11 +54,13 @@ export async function runCommand<Context>(
   if (failure !== null) return failUsage(program, found.path, io, failure);
   if (flags.flag(HELP_FLAG_NAME) || command.run === undefined) {
     io.stdout.write(program.helpText(found.path));
+    if (!flags.flag(HELP_FLAG_NAME)) warnOfIgnored(io, flags.words);
     return ExitCode.success;
   }
   const missing = wrongWords(command, flags) ?? flags.missing();
   if (missing !== null) return failUsage(program, found.path, io, missing);
   try {
+    checkArguments(command, flags, io);
     await command.run(context, flags);
     return ExitCode.success;
   } catch (error) {

@@ -68,6 +68,7 @@ export const txnCommand: Command<BenchContext> = {
 export const rangeCommand: Command<BenchContext> = {
   name: "range",
   usage: "[key] [end]",
+  rangeEndAt: 1,
   short: "Benchmarks range requests",
   long:
     "Sends range requests for the given key or range [key, end). Without arguments, each request reads one of\n" +

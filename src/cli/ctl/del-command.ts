@@ -13,6 +13,7 @@ const PAUSE_MS = 2000;
 export const delCommand: Command<ControlContext> = {
   name: "del",
   usage: "[options] <key> [range_end]",
+  rangeEndAt: 1,
   short: "Deletes a key or a range of keys [key, range_end)",
   flags: [
     boolFlag("prefix", "delete all keys that begin with <key>"),

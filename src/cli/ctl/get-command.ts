@@ -57,6 +57,8 @@ const GET_FLAGS = [
 export const getCommand: Command<ControlContext> = {
   name: "get",
   usage: "[options] <key> [range_end]",
+  wordsMax: 2,
+  rangeEndAt: 1,
   short: "Reads a key or a range of keys",
   flags: GET_FLAGS,
   async run(context, flags) {

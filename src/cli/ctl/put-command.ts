@@ -22,6 +22,7 @@ import { withSession } from "./session.ts";
 export const putCommand: Command<ControlContext> = {
   name: "put",
   usage: "[options] <key> <value> (<value> can also be given from stdin)",
+  wordsMax: 2,
   short: "Writes a key",
   long: [
     "Writes a key with a value.",

@@ -67,6 +67,8 @@ const list: Command<ControlContext> = {
 const grantPermission: Command<ControlContext> = {
   name: "grant-permission",
   usage: "[options] <role name> <permission type> <key> [endkey]",
+  wordsMax: 4,
+  rangeEndAt: 3,
   short: "Grants a role access to a key or a range of keys",
   flags: [
     boolFlag("prefix", "grant access to all keys that begin with <key>"),
@@ -95,6 +97,8 @@ const grantPermission: Command<ControlContext> = {
 const revokePermission: Command<ControlContext> = {
   name: "revoke-permission",
   usage: "<role name> <key> [endkey]",
+  wordsMax: 3,
+  rangeEndAt: 2,
   short: "Revokes a permission from a role",
   flags: [
     boolFlag("prefix", "revoke access to all keys that begin with <key>"),

@@ -4,7 +4,13 @@
  * order.
  */
 
-import { AppliedWriteError, EtcdError, errorOfMessage, GrpcCode } from "../../api/index.ts";
+import {
+  AppliedWriteError,
+  EtcdError,
+  errAuthFailed,
+  errorOfMessage,
+  GrpcCode,
+} from "../../api/index.ts";
 import {
   type AttemptFailure,
   type CallOptions,
@@ -22,6 +28,7 @@ import { dialWithProxy } from "./http-proxy.ts";
 import { newPrinter } from "./new-printer.ts";
 import { askPassword } from "./password-prompt.ts";
 import type { Printer } from "./printers/printer.ts";
+import { trimSpace } from "./split-words.ts";
 import { tlsOptions } from "./tls-flags.ts";
 
 export interface Session {
@@ -91,7 +98,11 @@ async function openSession(
       : await discoverEndpoints(context.io.stderr, flags, new Nameservers());
   // If the endpoints come from DNS, their certificates must be for that domain.
   const tls = tlsOptions(flags, flags.flag("insecure-discovery") ? "" : domain);
-  const credentials = await credentialsOf(context, flags, allowsEmptyPassword);
+  const { fallbackPassword, ...credentials } = await credentialsOf(
+    context,
+    flags,
+    allowsEmptyPassword,
+  );
   const printer = newPrinter(flags.text("write-out"), flags.flag("hex"), context.output);
   if (endpoints.length === 0) {
     throw new ExitError(ExitCode.badConnection, "etcdclient: no available endpoints");
@@ -119,15 +130,23 @@ async function openSession(
       if (!isQuiet) logAttempt(context, failure);
     },
   };
-  const client = new Client(options);
-  try {
-    if (logsIn) await client.logIn();
-  } catch (error) {
-    client.close();
-    throw exitErrorOf(error, ExitCode.badConnection);
-  }
+  const client = logsIn ? await loggedInClient(options, fallbackPassword) : new Client(options);
   const bounded = { timeoutMs: flags.number("command-timeout") };
   return { context, client, printer, endpoints, failures, reached, bounded };
+}
+
+async function loggedInClient(options: ClientOptions, fallbackPassword = ""): Promise<Client> {
+  const client = new Client(options);
+  try {
+    await client.logIn();
+    return client;
+  } catch (error) {
+    client.close();
+    if (fallbackPassword !== "" && errorText(error) === errAuthFailed.message) {
+      return loggedInClient({ ...options, password: fallbackPassword });
+    }
+    throw exitErrorOf(error, ExitCode.badConnection);
+  }
 }
 
 const INNER_ERROR = /^(?:auth: |bcrypt: |RangeStream )/;
@@ -161,7 +180,7 @@ async function credentialsOf(
   context: ControlContext,
   flags: FlagSet,
   allowsEmptyPassword: boolean,
-): Promise<{ user?: string; password?: string; token?: string }> {
+): Promise<{ user?: string; password?: string; fallbackPassword?: string; token?: string }> {
   const user = flags.text("user");
   const password = flags.text("password");
   const token = flags.text("auth-jwt-token");
@@ -173,7 +192,10 @@ async function credentialsOf(
   // Like etcd's client, does not log in without a password, so that a certificate can identify the user.
   const triesEmpty = allowsEmptyPassword && colon !== 0 && flags.text("cert") === "";
   if (given === "" && !triesEmpty) return {};
-  return { user: colon < 0 ? user : user.slice(0, colon), password: given };
+  if (colon >= 0) return { user: user.slice(0, colon), password: given };
+  // etcdctl trims the answer to its prompt, but white space may also be part of the password.
+  const trimmed = trimSpace(given);
+  return { user, password: given, fallbackPassword: trimmed === given ? "" : trimmed };
 }
 
 function sizeLimits(

@@ -89,3 +89,20 @@ test("an operation keeps any key and value", async () => {
     }),
   );
 });
+
+test.each(["\u3000", "\u00a0", "\u202f", "\u2028", "\ufeff", "\v"])(
+  "%j is part of a word",
+  (space) => {
+    expect(splitWords(`del a${space}b`)).toEqual(["del", `a${space}b`]);
+  },
+);
+
+test("a quoted word of several megabytes stays one word", () => {
+  const lengths = splitWords(`put k "${"ab ".repeat(1_000_000)}"`).map(({ length }) => length);
+  expect(lengths.slice(0, 4)).toEqual([3, 1, 3_000_000]);
+});
+
+test("the properties of objects are neither targets nor operators", () => {
+  expect(parseCompare('toString("a") = "1"').failure).toContain("unknown target");
+  expect(parseCompare('ver("a") valueOf "1"').failure).toContain("unknown operator");
+});

@@ -3,7 +3,14 @@
  * commands.
  */
 import type { RequestOpInit } from "../../api/index.ts";
-import { type Command, cobraHelp, FlagSet, findCommand, localFlags } from "../args/index.ts";
+import {
+  type Command,
+  checkArguments,
+  cobraHelp,
+  FlagSet,
+  findCommand,
+  localFlags,
+} from "../args/index.ts";
 import type { ControlContext } from "./context.ts";
 import { delCommand, delRequest, waitForSecondThoughts } from "./del-command.ts";
 import { getCommand, getRequest } from "./get-command.ts";
@@ -37,6 +44,7 @@ export async function parseOperation(
     context.io.stderr.write(`${cobraHelp(found.path)}\n`);
     return refused;
   }
+  checkArguments(command, flags, context.io);
   switch (command) {
     case putCommand:
       if (flags.changed("ttl"))

@@ -201,13 +201,17 @@ async function newUser(
   return { name, password: word.slice(colon + 1) };
 }
 
+/**
+ * Reads a whole line as the password. etcdctl trims it, and keeps only its first word with --interactive=false, which
+ * silently weakens a passphrase.
+ */
 async function readPassword(io: CommandIo, flags: FlagSet, name: string): Promise<string> {
-  if (!flags.flag("interactive")) {
-    // etcdctl keeps only the first word of the line, which silently weakens a passphrase.
-    const line = await readPasswordLine(io);
-    if (line !== line.trim()) warn(io, OUTER_SPACE);
-    return line;
-  }
+  const password = await (flags.flag("interactive") ? askTwice(io, name) : readPasswordLine(io));
+  if (password !== password.trim()) warn(io, OUTER_SPACE);
+  return password;
+}
+
+async function askTwice(io: CommandIo, name: string): Promise<string> {
   const password = await askPassword(io, `Password of ${name}: `);
   if (password === "") badArguments("empty password");
   const again = await askPassword(io, `Type password of ${name} again for confirmation: `);

@@ -8,6 +8,8 @@ import type { FlagSet } from "../args/index.ts";
 export interface WatchArguments {
   readonly key: string;
   readonly rangeEnd: string | null;
+  /** Arguments between the range and `--`. */
+  readonly ignored: readonly string[];
   /** Program to run for each event, with its arguments; empty for none. */
   readonly program: readonly string[];
 }
@@ -41,5 +43,5 @@ export function watchArguments(
   if (rangeEnd !== null && flags.flag("prefix")) {
     return { failure: "`range_end` and `--prefix` are mutually exclusive", endsInput: false };
   }
-  return { key: named[0]!, rangeEnd, program };
+  return { key: named[0]!, rangeEnd, ignored: keys.slice(2), program };
 }

@@ -6,10 +6,12 @@ import {
   badArguments,
   boolFlag,
   type Command,
+  checkArguments,
   ExitCode,
   ExitError,
   FlagSet,
   int64Flag,
+  warnOfIgnored,
 } from "../args/index.ts";
 import { type InputReader, readerOf } from "../output/index.ts";
 import { keyRange, prefixRange, singleKey } from "../output/key-range.ts";
@@ -30,6 +32,7 @@ const WATCH_FLAGS = [
 export const watchCommand: Command<ControlContext> = {
   name: "watch",
   usage: "[options] [key or prefix] [range_end] [--] [exec-command arg1 arg2 ...]",
+  rangeEndAt: 1,
   short: "Watches a key or a range of keys and prints each change",
   long:
     "On a terminal, `cairn ctl watch` shows the time of each change and what changed in the value. It uses\n" +
@@ -53,11 +56,13 @@ export const watchCommand: Command<ControlContext> = {
 };
 
 function argumentsOf(
-  { environment }: ControlContext,
+  { environment, io }: ControlContext,
   flags: FlagSet,
 ): WatchArguments | WatchRefusal {
   const { ETCDCTL_WATCH_KEY: key = "", ETCDCTL_WATCH_RANGE_END: end = "" } = environment;
-  return watchArguments(flags, key, end);
+  const parsed = watchArguments(flags, key, end);
+  if ("ignored" in parsed) warnOfIgnored(io, parsed.ignored);
+  return parsed;
 }
 
 function requestOf(flags: FlagSet, { key, rangeEnd }: WatchArguments): WatchCreateRequestInit {
@@ -137,6 +142,7 @@ function cancelText(response: WatchResponse): string {
  * program.
  */
 async function watchInteractively(context: ControlContext, flags: FlagSet): Promise<void> {
+  warnOfIgnored(context.io, flags.words);
   await withSession(context, flags, async (session) => {
     const lines = readerOf(context.io.stdin);
     const failed = Promise.withResolvers<never>();
@@ -156,7 +162,7 @@ async function readCommands(
     if (line === null) {
       throw new ExitError(ExitCode.invalidInput, "error reading watch request line: EOF");
     }
-    const words = splitWords(line);
+    const words = splitWords(line.trimStart());
     if (words === null) throw new ExitError(ExitCode.invalidInput, "invalid syntax");
     if (words.length === 0) {
       stderr.write(`Invalid command: ${line} (watch and progress supported)\n`);
@@ -180,6 +186,7 @@ function startWatch(
   const flags = new FlagSet(WATCH_FLAGS);
   const failure = words.includes("-h") || words.includes("--help") ? HELP : flags.parse(words);
   if (failure !== null) badArguments(failure);
+  checkArguments(watchCommand, flags, context.io);
   const parsed = argumentsOf(context, flags);
   if ("failure" in parsed) {
     if (parsed.endsInput) badArguments(parsed.failure);

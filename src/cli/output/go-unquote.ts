@@ -14,7 +14,7 @@ export function goUnquote(text: string): Unquoted {
   if (text[0] === "`") {
     const end = text.indexOf("`", 1);
     if (end < 0) return { kind: "open" };
-    const bytes = bytesOfArgument(text.slice(1, end).replaceAll("\r", ""));
+    const bytes = bytesOfArgument(text.slice(1, end));
     return { kind: "ok", bytes, length: end + 1 };
   }
   if (text[0] !== '"') return { kind: "absent" };

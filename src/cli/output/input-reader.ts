@@ -37,15 +37,20 @@ export class InputReader {
    * line stays unread.
    */
   async line(): Promise<string | null> {
-    for (;;) {
-      const end = this.#rest.indexOf(NEWLINE);
+    const parts: Uint8Array[] = [];
+    let total = 0;
+    for (let part = await this.some(); part !== null; part = await this.some()) {
+      const end = part.indexOf(NEWLINE);
       if (end >= 0) {
-        const line = this.#rest.subarray(0, end);
-        this.#rest = this.#rest.subarray(end + 1);
-        return argumentOfBytes(line);
+        this.#rest = part.subarray(end + 1);
+        return argumentOfBytes(Buffer.concat([...parts, part.subarray(0, end)]));
       }
-      if (!(await this.#more())) return null;
+      parts.push(part);
+      total += part.length;
+      if (total > INPUT_BYTES_MAX) throw new RangeError("a line of the input is too long");
     }
+    this.#rest = Buffer.concat(parts);
+    return null;
   }
 
   /** Reads the answer to a prompt, which ends at a line feed or at the end of the input. */
@@ -85,10 +90,7 @@ export class InputReader {
       this.#ended = true;
       return false;
     }
-    const chunk = typeof value === "string" ? Buffer.from(value) : value;
-    this.#rest = this.#rest.length === 0 ? chunk : Buffer.concat([this.#rest, chunk]);
-    if (this.#rest.length > INPUT_BYTES_MAX)
-      throw new RangeError("a line of the input is too long");
+    this.#rest = typeof value === "string" ? Buffer.from(value) : value;
     return true;
   }
 }

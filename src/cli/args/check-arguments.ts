@@ -1,0 +1,44 @@
+/** Reports arguments that cannot mean what the user intended. Under the names of etcd's programs, it does nothing. */
+import { goQuoteText } from "../../base/go-quote-text.ts";
+import { type CommandIo, warn } from "../output/command-io.ts";
+import { isCalledCairn } from "./called-name.ts";
+import type { Command } from "./command.ts";
+import { badArguments } from "./exit-error.ts";
+import type { FlagSet } from "./flag-set.ts";
+
+/** Word processors and web pages replace the hyphens of a flag with other dashes. */
+const TYPOGRAPHIC_FLAG = /^(?!-)\p{Dash}{1,2}([^=]+)/u;
+
+/** Warns of ignored arguments and of flags with a typographic dash. Such a flag is an error at the end of a range. */
+export function checkArguments(
+  { usage = "[options]", wordsMax, rangeEndAt }: Command<never>,
+  flags: FlagSet,
+  io: CommandIo,
+): void {
+  if (!isCalledCairn()) return;
+  const { words } = flags;
+  for (const [at, word] of words.entries()) {
+    if (at === flags.wordsBeforeDash) break;
+    const flag = intendedFlag(word, flags);
+    if (flag === undefined) continue;
+    const cause = `${goQuoteText(word)} begins with a typographic dash`;
+    // Such a range includes all later ASCII keys.
+    if (at === rangeEndAt)
+      badArguments(`${cause}, so it would be the end of a range; type ${flag} instead`);
+    warn(io, `${cause}, so it is not the flag ${flag}`);
+  }
+  warnOfIgnored(io, words.slice(wordsMax ?? (usage === "[options]" ? 0 : words.length)));
+}
+
+export function warnOfIgnored(io: CommandIo, words: readonly string[]): void {
+  if (words.length === 0 || !isCalledCairn()) return;
+  const subject = words.length === 1 ? "an extra argument has" : "extra arguments have";
+  warn(io, `${subject} no effect: ${words.map(goQuoteText).join(" ")}`);
+}
+
+function intendedFlag(word: string, flags: FlagSet): string | undefined {
+  const typed = TYPOGRAPHIC_FLAG.exec(word)?.[1]?.replace(/\p{Dash}/gu, "-");
+  if (typed === undefined) return undefined;
+  const spec = flags.specs().find(({ name, shorthand }) => typed === name || typed === shorthand);
+  return spec && `--${spec.name}`;
+}
