@@ -21,8 +21,23 @@ export function memberPaths(dataDirectory: string, walDirectory: string): Member
   };
 }
 
+/** Returns the data directory whose database has this path, or null for any other file. */
+export function dataDirectoryOf(databasePath: string): string | null {
+  const match = /^(?:(.*)\/)?member\/snap\/db$/s.exec(databasePath);
+  return match && (match[1] ?? ".");
+}
+
 /** Record of the process that is using the data directory, relative to that directory. */
 export const OWNER_FILE = "member/owner";
+
+/** Returns the error message for a directory whose record another process renews. */
+export function otherOwnerMessage(dataDirectory: string): string {
+  return (
+    `another member is using ${dataDirectory} through a mount that does not share ` +
+    "file locks with this one, for example from a container or another machine. " +
+    "Stop that member, or connect to it instead"
+  );
+}
 
 /** Database of a restore command, in the data directory. It remains only if the command is killed. */
 export const UNFINISHED_RESTORE = "restore.unfinished";

@@ -34,6 +34,6 @@ export { ResponsiveClock } from "./responsive-clock.ts";
 export { RetryingStore } from "./retrying-store.ts";
 export { askAfterSilence } from "./silence.ts";
 export { SystemClock } from "./system-clock.ts";
-export { every, pause } from "./timers.ts";
+export { every, pause, poll } from "./timers.ts";
 export type { TokenSigner } from "./token-signer.ts";
 export { WebClock } from "./web-clock.ts";

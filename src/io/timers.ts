@@ -25,3 +25,25 @@ export function every(clock: Clock, intervalMs: number, work: () => void): Timer
   let timer = clock.setTimer(intervalMs, fire);
   return { cancel: () => timer.cancel() };
 }
+
+/**
+ * Calls `work` again `intervalMs` after each call has completed, so that calls do not pile up while a disk hangs. It
+ * does not keep the program running.
+ */
+export function poll(clock: Clock, intervalMs: number, work: () => Promise<void>): Timer {
+  let timer: Timer | null = null;
+  const schedule = (): void => {
+    timer = clock.setTimer(intervalMs, async () => {
+      await work();
+      if (timer !== null) schedule();
+    });
+    timer.unref?.();
+  };
+  schedule();
+  return {
+    cancel: () => {
+      timer?.cancel();
+      timer = null;
+    },
+  };
+}

@@ -1,7 +1,6 @@
 export { FENCE_ALARMS } from "./archive/lift-fence.ts";
 export { startProblems } from "./check-start.ts";
 export { readMarkers, setMarker } from "./data/markers.ts";
-export { OwnerRecord } from "./data/owner-record.ts";
 export type { FindPeers, PeerSide } from "./network/peer-side.ts";
 export type { MemberHost, RunningMember } from "./running-member.ts";
 export { stopAfterArchiving, UnarchivedWrites } from "./running-member.ts";

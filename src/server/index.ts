@@ -34,13 +34,14 @@ export {
   type MissingWrites,
 } from "./start/lost-commit.ts";
 export { keepOutFirstRelease, refuseNewerState } from "./start/older-and-newer.ts";
-export { sleepBlocking, waitForDatabase } from "./start/open-database.ts";
+export { waitForDatabase } from "./start/open-database.ts";
 export { recordRestoredRevision } from "./start/restored-revision.ts";
 export {
   DamagedFiles,
   RemovedMember,
   StartProblem,
 } from "./start/start-problem.ts";
+export { type Conflict, takeDataDirectory } from "./start/take-data-directory.ts";
 export { type EtcdCluster, hasEtcdFiles, takeOverEtcd, takeoverPlaces } from "./start/take-over.ts";
 export { refuseUnfinishedRepair, UNFINISHED_REPAIR_FILE } from "./start/unfinished-repair.ts";
 export { Member } from "./wiring/member.ts";

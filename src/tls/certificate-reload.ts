@@ -4,7 +4,7 @@
  * are checked once a second. If a new file is unusable, its last good content
  * stays in use.
  */
-import { statSync } from "node:fs";
+import { promises, type Stats, statSync } from "node:fs";
 import type { TLSSocket } from "node:tls";
 import { type Clock, every, type Logger, type Timer } from "../io/index.ts";
 import { clientOptionsOf, type DialingTls, outgoingProblem } from "./client-material.ts";
@@ -45,6 +45,7 @@ export class CertificateReload implements DialingTls {
   readonly #users = new Set<Apply>();
   readonly #reloaded: ReloadedFiles;
   #stamp: string;
+  #isChecking = false;
   #timer: Timer | null = null;
   #ends: ReadonlyMap<Expiring, number> = new Map();
   /** The files that the log already calls expired. */
@@ -85,7 +86,8 @@ export class CertificateReload implements DialingTls {
   use(apply: Apply): () => void {
     this.#users.add(apply);
     this.#timer ??= every(this.#clock, CHECK_INTERVAL_MS, () => {
-      this.check();
+      this.#warnOfExpiry();
+      void this.#checkInBackground();
       void this.trusted.check();
     });
     return () => {
@@ -119,6 +121,17 @@ export class CertificateReload implements DialingTls {
     });
     socket.on("close", release);
     return null;
+  }
+
+  /** Waits for the disk on this thread only if a file has changed. */
+  async #checkInBackground(): Promise<void> {
+    if (this.#isChecking) return;
+    this.#isChecking = true;
+    const found: (Stats | undefined)[] = [];
+    for (const name of tlsFileNames(this.files))
+      found.push(await promises.stat(name).catch(() => undefined));
+    this.#isChecking = false;
+    if (this.#timer !== null && formatStamp(found) !== this.#stamp) this.check();
   }
 
   /** Checks the files now. */
@@ -174,10 +187,11 @@ function endsThatMatter({ expiries, context, identity }: TlsMaterial): Map<Expir
 
 /** Returns a text that changes whenever a file is replaced or rewritten. */
 function stampOf(files: TlsFiles): string {
-  return tlsFileNames(files)
-    .map((name) => {
-      const stat = statSync(name, { throwIfNoEntry: false });
-      return stat === undefined ? "-" : `${stat.ino}:${stat.mtimeMs}:${stat.size}`;
-    })
+  return formatStamp(tlsFileNames(files).map((name) => statSync(name, { throwIfNoEntry: false })));
+}
+
+function formatStamp(found: readonly (Stats | undefined)[]): string {
+  return found
+    .map((stat) => (stat === undefined ? "-" : `${stat.ino}:${stat.mtimeMs}:${stat.size}`))
     .join("|");
 }

@@ -243,12 +243,14 @@ test("files that several listeners use are read, and complained of, once", async
   const good = certificates.material;
   directory.write("shared.pem", "broken");
   clock.advance(1000);
+  await until(() => said.length > 1);
   expect(said).toHaveLength(2);
   expect(said[1]![1]!.error).toContain(`--cert-file ${certFile}`);
   expect(certificates.material).toBe(good);
   expect(applied).toEqual([]);
   directory.write("shared.pem", await Bun.file(servers.files.certFile).text());
   clock.advance(1000);
+  await until(() => applied.length > 0);
   expect(applied).toEqual([1, 2]);
   for (const release of releases) release();
   // Without users the files are looked at when somebody dials.

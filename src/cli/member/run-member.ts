@@ -5,7 +5,7 @@
 import { availableParallelism } from "node:os";
 import { EMBEDDING_VARIABLE, type Embedding, RESTART_VARIABLE } from "../../base/embedding.ts";
 import { NewerFormat } from "../../base/newer-format.ts";
-import { BunClock, discardCompiledCode, type WriteObserver } from "../../io/bun/index.ts";
+import { discardCompiledCode, type OwnerRecord, type WriteObserver } from "../../io/bun/index.ts";
 import type { RootLogger } from "../../io/bun/log/index.ts";
 import { hostLookups } from "../../io/dns/index.ts";
 import { DiskError } from "../../io/index.ts";
@@ -13,7 +13,6 @@ import {
   type FindPeers,
   ListenerProblem,
   type MemberHost,
-  OwnerRecord,
   type RunningMember,
   startMember,
   stopAfterArchiving,
@@ -23,10 +22,11 @@ import { DamagedFiles, RemovedMember, StartProblem } from "../../server/index.ts
 import { TlsConfigError } from "../../tls/index.ts";
 import { ownProgram } from "../own-program.ts";
 import { DAMAGED_DATA, dieOfFaults, dieOfQuit, isDamage } from "./die-of-faults.ts";
+import { DirectoryGuard } from "./directory-guard.ts";
 import { allowsHints, commandOf, greetingOf, otherPortsOf } from "./greeting.ts";
 import { handedSockets } from "./handed-sockets.ts";
 import { notifySupervisor } from "./notify.ts";
-import { delaySignals, hasProgram, hasProgramExited, onProgramEnd } from "./program-signals.ts";
+import { delaySignals, hasProgram, onProgramEnd } from "./program-signals.ts";
 import { EXIT_FAILED, EXIT_OK, failStart } from "./refuse.ts";
 import { shownArguments } from "./shown-arguments.ts";
 
@@ -55,7 +55,8 @@ export async function runMember(
   let loss: Error | undefined;
   const stopStart = (): Promise<void> | undefined =>
     loss && stopAfterArchiving(() => running, config, host, loss);
-  const owner = ownerRecordOf(config, log);
+  const guard = new DirectoryGuard(config, log, sharing?.files);
+  const { owner } = guard;
   const onStop = (hasProgram && !sharing ? stopWithProgram : stopOnSignals)(log, owner);
   const host: MemberHost = {
     log,
@@ -63,7 +64,7 @@ export async function runMember(
     traceAttributes: process.env.OTEL_RESOURCE_ATTRIBUTES ?? "",
     opened: (member) => {
       running = member;
-      owner.renew();
+      if (!member.member.options.isInMemory) guard.onOpened();
       sharing?.opened(member, owner);
       const isEarly = (): boolean => member.archive === null && !member.isStopping;
       onStop(() => (isEarly() && stopStart()) || member.stop());
@@ -76,7 +77,7 @@ export async function runMember(
     sockets: handedSockets(process.env, process.pid),
     embedding: process.env[EMBEDDING_VARIABLE] as Embedding | undefined,
     isRestart: process.env[RESTART_VARIABLE] !== undefined,
-    directory: config["in-memory"] ? undefined : directoryObserver(owner, sharing?.files),
+    directory: config["in-memory"] ? undefined : guard,
     program: ownProgram(),
     stopped: () => process.exit(EXIT_OK),
   };
@@ -101,34 +102,6 @@ export async function runMember(
     );
   }
   return STAYS;
-}
-
-function ownerRecordOf(config: Config, log: RootLogger): OwnerRecord {
-  const owner = new OwnerRecord({
-    dataDirectory: config["data-dir"],
-    clock: new BunClock(),
-    onLost: ({ message }) => {
-      log.fatal("the data directory has another owner; exiting to avoid overwriting its data", {
-        error: message,
-      });
-      process.exit(EXIT_FAILED);
-    },
-  });
-  process.on("exit", () => owner.release());
-  return owner;
-}
-
-function directoryObserver(owner: OwnerRecord, files?: WriteObserver): MemberHost["directory"] {
-  return {
-    // The wait blocks the thread, which therefore cannot see the end of its input.
-    onWaiting: () => void (hasProgramExited() && process.exit(EXIT_OK)),
-    onLocked: () => owner.onLocked(),
-    beforeWrite(path) {
-      files?.beforeWrite(path);
-      owner.beforeWrite();
-    },
-    afterWrite: (path) => files?.afterWrite(path),
-  };
 }
 
 const AFTER_DAMAGE =

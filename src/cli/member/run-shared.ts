@@ -6,17 +6,19 @@
  * lock but cannot get the first one knows at once that the directory is in use by a process that it cannot share with.
  */
 import { once } from "node:events";
-import { existsSync, rmSync, statSync, writeFileSync } from "node:fs";
+import { existsSync, promises, rmSync, writeFileSync } from "node:fs";
 import { createServer } from "node:net";
 import { join } from "node:path";
 import { CONTROL_SUFFIX, ENDPOINT_FILE } from "../../base/embedding.ts";
 import { memberPaths } from "../../base/member-paths.ts";
-import { BunDisk } from "../../io/bun/index.ts";
+import { BunClock, BunDisk, type OwnerRecord } from "../../io/bun/index.ts";
 import type { RootLogger } from "../../io/bun/log/index.ts";
-import type { OwnerRecord, RunningMember } from "../../member/index.ts";
+import { poll } from "../../io/index.ts";
+import type { RunningMember } from "../../member/index.ts";
 import type { Config } from "../../member/settings/index.ts";
 import { logLockPath } from "../../wal/index.ts";
 import { AttachedPrograms } from "./attached-programs.ts";
+import { LogLockWatch } from "./log-lock-watch.ts";
 import { delaySignals, hasProgram, hasProgramExited } from "./program-signals.ts";
 import { EXIT_FAILED, EXIT_OK } from "./refuse.ts";
 import { runMember } from "./run-member.ts";
@@ -63,15 +65,12 @@ export class SharedHost {
     });
     if (status >= 0) return status;
     const directory = config["data-dir"];
-    const identity = new BunDisk().open(logLockPath(config["wal-dir"]), { readOnly: true });
+    const logLock = new LogLockWatch(logLockPath(config["wal-dir"]));
     const { walDirectory, snapshotDirectory } = memberPaths(directory, config["wal-dir"]);
     this.#directories = [walDirectory, snapshotDirectory];
-    // No member writes this file, but a copy over the directory does.
-    const modifiedMs = () => statSync(identity.path, { throwIfNoEntry: false })?.mtimeMs;
-    const firstModifiedMs = modifiedMs();
     this.#exitIfDataIsGone = () => {
       this.#files.check();
-      if (identity.isCurrent() && modifiedMs() === firstModifiedMs) return;
+      if (logLock.isUnchanged()) return;
       // A clean stop would write into whatever directory has taken its place.
       log.fatal("the data directory was removed or replaced while it was open", { directory });
       process.exit(EXIT_FAILED);
@@ -83,7 +82,7 @@ export class SharedHost {
         this.#isSignaled = true;
       },
     );
-    setInterval(() => this.#check(), CHECK_MS);
+    poll(new BunClock(), CHECK_MS, () => this.#checkInBackground(logLock));
     this.#programs.admit();
     return status;
   }
@@ -102,6 +101,13 @@ export class SharedHost {
     return true;
   }
 
+  /** Programs do not wait for the disk unless something has changed. */
+  async #checkInBackground(logLock: LogLockWatch): Promise<void> {
+    const sockets = this.#socketFiles.map((path) => promises.exists(path));
+    const results = await Promise.all([logLock.isUnchangedInBackground(), ...sockets]);
+    if (results.includes(false) || this.#isSignaled || this.#programs.isEmpty) this.#check();
+  }
+
   /** Returns whether the member continues. It makes way for another one if /tmp was cleaned up. */
   #check(): boolean {
     this.#exitIfDataIsGone();
@@ -116,7 +122,7 @@ export class SharedHost {
 
   #checkForProgram(): boolean {
     if (!this.#check()) return false;
-    this.#owner!.renew();
+    this.#owner!.verify();
     return true;
   }
 

@@ -10,6 +10,7 @@ import { DiskError } from "../disk.ts";
 import { closeWithoutWaiting, truncateInSteps, unlinkWithoutWaiting } from "./free-space.ts";
 import { libc } from "./libc.ts";
 import { isMountOrLink } from "./mount-or-link.ts";
+import { inheritPermissions } from "./permissions.ts";
 import { platformFiles } from "./platform/own-platform.ts";
 
 const FILE_MODE = 0o600;
@@ -44,7 +45,10 @@ function attempt<T>(operation: string, path: string, run: () => T): T {
 /** Is told of every change of a file's content or name. Its methods may end the process instead of returning. */
 export interface WriteObserver {
   beforeWrite(path: string): void;
-  afterWrite(path: string): void;
+  afterWrite?(path: string): void;
+  /** Called before a name is created, replaced or removed. It may reject the change with a DiskError. */
+  beforeNameChange?(path: string): void;
+  afterNameChange?(path: string): void;
 }
 
 export interface DiskOptions {
@@ -57,18 +61,14 @@ export interface DiskOptions {
    * Gives new files to the owner of their directory, for tools that root runs on a member's files.
    */
   readonly keepsOwners?: boolean;
+  /** With `keepsOwners`, the file whose owner, group and mode new files get instead, if it exists. */
+  readonly permissionsFrom?: string;
 }
 
-/** Gives a new file or directory to the owner of the directory that it is in. */
-function giveAway(path: string, descriptor: number): void {
-  const { uid, gid } = fs.statSync(dirname(path));
-  if (uid !== 0) fs.fchownSync(descriptor, uid, gid);
-}
-
-function giveDirectoryAway(path: string): void {
+function giveDirectoryAway(path: string, model: fs.Stats | undefined): void {
   const descriptor = fs.openSync(path, fs.constants.O_RDONLY | fs.constants.O_DIRECTORY);
   try {
-    giveAway(path, descriptor);
+    inheritPermissions(path, descriptor, model);
   } finally {
     fs.closeSync(descriptor);
   }
@@ -88,12 +88,20 @@ export function directoriesBetween(highest: string, lowest: string): string[] {
 export class BunDisk implements Disk {
   readonly #withoutSync: boolean;
   readonly #keepsOwners: boolean;
+  readonly #model: fs.Stats | undefined;
   readonly #observer: WriteObserver | undefined;
 
-  constructor({ withoutSync = false, keepsOwners = false, observer }: DiskOptions = {}) {
+  constructor({
+    withoutSync = false,
+    keepsOwners = false,
+    permissionsFrom,
+    observer,
+  }: DiskOptions = {}) {
     this.#observer = observer;
     this.#withoutSync = withoutSync;
-    this.#keepsOwners = keepsOwners && process.getuid?.() === 0;
+    this.#keepsOwners = keepsOwners && process.platform !== "win32";
+    this.#model =
+      permissionsFrom && fs.existsSync(permissionsFrom) ? fs.statSync(permissionsFrom) : undefined;
   }
 
   open(path: string, options: OpenOptions = {}): DiskFile {
@@ -102,9 +110,10 @@ export class BunDisk implements Disk {
       if (options.create) flags |= fs.constants.O_CREAT;
       if (options.exclusive) flags |= fs.constants.O_EXCL;
       const isNew = this.#keepsOwners && options.create === true && !fs.existsSync(path);
+      if (options.create) this.#observer?.beforeNameChange?.(path);
       const descriptor = fs.openSync(path, flags, FILE_MODE);
-      if (isNew) giveAway(path, descriptor);
-      if (options.create) this.#observer?.afterWrite(path);
+      if (isNew) inheritPermissions(path, descriptor, this.#model);
+      if (options.create) this.#afterNameChange(path);
       return new BunDiskFile(path, descriptor, this.#withoutSync, this.#observer);
     });
   }
@@ -137,21 +146,23 @@ export class BunDisk implements Disk {
   }
 
   makeDirectory(path: string): void {
+    this.#observer?.beforeNameChange?.(path);
     const whole = resolve(path);
     const options = { recursive: true, mode: DIRECTORY_MODE } as const;
     const highest = attempt("mkdir", path, () => fs.mkdirSync(whole, options));
     if (highest === undefined) return;
     const made = directoriesBetween(highest, whole);
     if (this.#keepsOwners) {
-      for (const each of made) attempt("chown", each, () => giveDirectoryAway(each));
+      for (const each of made) attempt("chown", each, () => giveDirectoryAway(each, this.#model));
     }
     for (const each of made.toReversed()) this.syncDirectory(dirname(each));
   }
 
   rename(from: string, to: string): void {
     this.#observer?.beforeWrite(to);
+    this.#observer?.beforeNameChange?.(to);
     attempt("rename", from, () => unlinkWithoutWaiting(to, () => platformFiles.rename(from, to)));
-    for (const path of [from, to]) this.#observer?.afterWrite(path);
+    for (const path of [from, to]) this.#afterNameChange(path);
   }
 
   exchange(one: string, other: string): boolean {
@@ -160,10 +171,16 @@ export class BunDisk implements Disk {
 
   remove(path: string): void {
     this.#observer?.beforeWrite(path);
+    this.#observer?.beforeNameChange?.(path);
     attempt("remove", path, () =>
       unlinkWithoutWaiting(path, () => fs.rmSync(path, { recursive: true })),
     );
-    this.#observer?.afterWrite(path);
+    this.#afterNameChange(path);
+  }
+
+  #afterNameChange(path: string): void {
+    this.#observer?.afterWrite?.(path);
+    this.#observer?.afterNameChange?.(path);
   }
 
   syncDirectory(path: string): void {
@@ -227,7 +244,7 @@ class BunDiskFile implements DiskFile {
     } catch (cause) {
       throw cause instanceof DiskError ? cause : wrap("write", this.path, cause);
     }
-    this.#observer?.afterWrite(this.path);
+    this.#observer?.afterWrite?.(this.path);
   }
 
   writeManyAt(buffers: readonly Uint8Array[], position: number): void {
@@ -243,7 +260,7 @@ class BunDiskFile implements DiskFile {
     const count = attempt("write", this.path, () => {
       return fs.writevSync(this.#descriptor, buffers, position);
     });
-    this.#observer?.afterWrite(this.path);
+    this.#observer?.afterWrite?.(this.path);
     if (count === total) return total;
     // A write may be incomplete. The rest is written one buffer at a time.
     let skipped = 0;
@@ -279,13 +296,13 @@ class BunDiskFile implements DiskFile {
   truncate(sizeBytes: number): void {
     this.#observer?.beforeWrite(this.path);
     attempt("truncate", this.path, () => fs.ftruncateSync(this.#descriptor, sizeBytes));
-    this.#observer?.afterWrite(this.path);
+    this.#observer?.afterWrite?.(this.path);
   }
 
   truncateInBackground(sizeBytes: number, done: (error: DiskError | null) => void): void {
     this.#observer?.beforeWrite(this.path);
     const finish = (cause: Error | null): void => {
-      this.#observer?.afterWrite(this.path);
+      this.#observer?.afterWrite?.(this.path);
       done(cause ? wrap("truncate", this.path, cause) : null);
     };
     fs.fstat(this.#descriptor, (cause, stats) => {
@@ -299,7 +316,7 @@ class BunDiskFile implements DiskFile {
     if (present >= sizeBytes) return;
     this.#observer?.beforeWrite(this.path);
     const problem = libc()?.fallocate(this.#descriptor, present, sizeBytes - present);
-    this.#observer?.afterWrite(this.path);
+    this.#observer?.afterWrite?.(this.path);
     if (problem === 0) return;
     try {
       const code = NO_ROOM.get(problem ?? -1);

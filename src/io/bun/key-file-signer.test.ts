@@ -74,6 +74,7 @@ describe("KeyFileSigner and keys that change", () => {
     const old = (await signatureOf(signer))!;
     write("ES256");
     clock.advance(1000);
+    while (logger.messages().length === 0) await new Promise(setImmediate);
     const fresh = (await signatureOf(signer))!;
     expect(logger.messages()).toEqual(["reloaded the auth token keys"]);
     expect([old, fresh].map((each) => signer.verify(DATA, each))).toEqual([true, true]);
@@ -83,10 +84,10 @@ describe("KeyFileSigner and keys that change", () => {
   });
 
   test("a broken file leaves the last good keys in use and is told once", async () => {
-    const { clock, logger, signer } = open("ES256");
+    const { logger, signer } = open("ES256");
     writeFileSync(privateKeyFile, "half a key");
     for (let i = 0; i < 3; i++) {
-      clock.advance(1000);
+      await signer.refresh();
       expect(signer.verify(DATA, (await signatureOf(signer))!)).toBe(true);
     }
     expect(logger.messages()).toEqual([

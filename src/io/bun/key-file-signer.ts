@@ -5,9 +5,10 @@
  * The keys before the last change still verify tokens for a token's lifetime, because members get
  * their new files one after the other.
  */
-import { readFileSync } from "node:fs";
+import { promises, readFileSync } from "node:fs";
 import type { Clock } from "../clock.ts";
 import type { Logger } from "../logger.ts";
+import { poll } from "../timers.ts";
 import type { TokenSigner } from "../token-signer.ts";
 import { readSigningKeys, SIGNING_METHODS, type SigningKeys } from "./signing-keys.ts";
 
@@ -37,7 +38,6 @@ export class KeyFileSigner implements TokenSigner {
   #keys: SigningKeys;
   #previous: SigningKeys | null = null;
   #changedMs = 0;
-  #checkedMs: number;
   #problem = "";
 
   /** Throws if the files cannot be used. */
@@ -45,9 +45,12 @@ export class KeyFileSigner implements TokenSigner {
     this.#files = files;
     this.#clock = clock;
     this.#logger = logger;
-    this.#contents = this.#read();
+    this.#contents = {
+      privateKey: contentOf(files.privateKeyFile),
+      publicKey: contentOf(files.publicKeyFile),
+    };
     this.#keys = this.#parse(this.#contents);
-    this.#checkedMs = clock.monotonicMs();
+    refreshWhileInUse(new WeakRef(this), clock);
   }
 
   get method(): string {
@@ -55,31 +58,26 @@ export class KeyFileSigner implements TokenSigner {
   }
 
   sign(data: Uint8Array, done: (signature: Uint8Array | null) => void): void {
-    this.#refresh();
     if (this.#keys.canSign) this.#keys.sign(data, done);
     else done(null);
   }
 
   verify(data: Uint8Array, signature: Uint8Array): boolean {
-    this.#refresh();
     if (this.#keys.verify(data, signature)) return true;
+    if (this.#clock.monotonicMs() - this.#changedMs > this.#files.ttlMs) return false;
     return this.#previous?.verify(data, signature) === true;
   }
 
-  /** Checks the files, at most once a second and only while tokens are used. */
-  #refresh(): void {
-    const nowMs = this.#clock.monotonicMs();
-    if (nowMs - this.#checkedMs < CHECK_MS) return;
-    this.#checkedMs = nowMs;
-    if (nowMs - this.#changedMs > this.#files.ttlMs) this.#previous = null;
+  /** Reads the files on another thread. */
+  async refresh(): Promise<void> {
     try {
-      const contents = this.#read();
+      const contents = await this.#read();
       if (isSame(contents, this.#contents)) return;
       const keys = this.#parse(contents);
       this.#contents = contents;
       this.#previous = this.#keys;
       this.#keys = keys;
-      this.#changedMs = nowMs;
+      this.#changedMs = this.#clock.monotonicMs();
       this.#problem = "";
       this.#logger.info("reloaded the auth token keys", { "sign-method": this.method });
     } catch (error) {
@@ -96,15 +94,25 @@ export class KeyFileSigner implements TokenSigner {
     });
   }
 
-  #read(): Contents {
+  async #read(): Promise<Contents> {
     const { privateKeyFile, publicKeyFile } = this.#files;
-    return { privateKey: contentOf(privateKeyFile), publicKey: contentOf(publicKeyFile) };
+    const read = (file: string) => (file === "" ? null : promises.readFile(file));
+    return { privateKey: await read(privateKeyFile), publicKey: await read(publicKeyFile) };
   }
 
   #parse({ privateKey, publicKey }: Contents): SigningKeys {
     const method = SIGNING_METHODS.get(this.#files.method)!;
     return readSigningKeys(method, privateKey, publicKey);
   }
+}
+
+/** A signer is part of a member's settings, which nobody closes. */
+function refreshWhileInUse(reference: WeakRef<KeyFileSigner>, clock: Clock): void {
+  const timer = poll(clock, CHECK_MS, async () => {
+    const signer = reference.deref();
+    if (signer === undefined) timer.cancel();
+    else await signer.refresh();
+  });
 }
 
 function contentOf(file: string): Buffer | null {

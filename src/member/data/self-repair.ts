@@ -29,10 +29,11 @@ import {
   rejectRepairs,
   repairPeers,
   storedMembersOf,
+  takeDataDirectory,
   type VerifiedDatabase,
 } from "../../server/index.ts";
 import { type Member as ClusterMember, parseInitialCluster } from "../../state/cluster/index.ts";
-import { logLockPath, verifyLog, WalDamage, type WalReport } from "../../wal/index.ts";
+import { verifyLog, WalDamage, type WalReport } from "../../wal/index.ts";
 import type { Ending, RunningMember } from "../running-member.ts";
 import type { Start } from "../start-member.ts";
 import type { MemberLocks } from "./member-locks.ts";
@@ -279,14 +280,23 @@ export class SelfRepair {
 
   /** Holds the locks of the database and the log. Throws `cause` if another process has one. */
   #lock(cause: Corruption): void {
-    const { disk } = this.#parts.options;
+    const { disk, lockObserver: owner } = this.#parts.options;
     const { databasePath, walDirectory } = this.#paths;
     if (!hasSegments(this.#parts.options)) throw cause;
     this.#locks.hold();
-    const files = [disk.open(databasePath), disk.open(logLockPath(walDirectory), { create: true })];
-    const isLocked = files.every((file) => file.tryLock());
-    for (const file of files) file.close();
-    if (!isLocked) throw cause;
+    const onConflict = (): never => {
+      throw cause;
+    };
+    const { database, logLock } = takeDataDirectory({
+      disk,
+      databasePath,
+      walDirectory,
+      access: "create",
+      owner,
+      onConflict,
+    });
+    logLock?.close();
+    database?.close();
   }
 
   /**

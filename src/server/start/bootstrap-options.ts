@@ -22,8 +22,8 @@ import { releaseFor } from "./older-and-newer.ts";
 interface LockObserver {
   /** Called after each attempt that finds the database locked by another process. */
   onWaiting(): void;
-  /** Called when the database is locked, before anything is read from it. */
-  onLocked(): void;
+  /** Called when the database is locked, before it is read. Returns false if the directory has another owner. */
+  tryAcquire(): boolean;
 }
 
 export interface BootstrapOptions extends FirstStartSettings {

@@ -5,7 +5,6 @@
  */
 import { type MemberPaths, memberPaths } from "../../base/member-paths.ts";
 import type { Database } from "../../database/index.ts";
-import type { DiskFile } from "../../io/index.ts";
 import { isEtcdLog } from "../../migrate/index.ts";
 import { NO_MEMBERS } from "../../raft/index.ts";
 import { WriteAheadLog } from "../../wal/index.ts";
@@ -14,16 +13,16 @@ import { type BootstrapOptions, type Bootstrapped, walOptions } from "./bootstra
 import { tieToLog } from "./database-identity.ts";
 import { type FirstStart, firstStart } from "./first-start.ts";
 import { writeJoinRecord } from "./join-record.ts";
-import { lockLog } from "./lock-log.ts";
-import { openDatabase, openLocked } from "./open-database.ts";
+import { openDatabase } from "./open-database.ts";
 import { restart } from "./restart.ts";
 import { DamagedFiles, StartProblem } from "./start-problem.ts";
+import { takeForMember } from "./take-for-member.ts";
 import { refuseUnfinishedRepair } from "./unfinished-repair.ts";
 
 export type { BootstrapOptions, Bootstrapped } from "./bootstrap-options.ts";
 
 export function bootstrap(options: BootstrapOptions): Bootstrapped {
-  const { disk } = options;
+  const { disk, walDirectory } = options;
   refuseUnfinishedRepair(disk, options.dataDirectory);
   const paths = memberPaths(options.dataDirectory, options.walDirectory);
   const { snapshotDirectory, databasePath } = paths;
@@ -39,18 +38,14 @@ export function bootstrap(options: BootstrapOptions): Bootstrapped {
   // Settings are checked before anything is written, so that wrong ones leave nothing behind.
   const first = hasLog ? null : firstStart(options, options.logger.warn);
   disk.makeDirectory(snapshotDirectory);
-  const file = openLocked(options, databasePath);
+  const taken = takeForMember(options, hasLog ? { databasePath, walDirectory } : { databasePath });
+  const file = taken.database!;
+  let { logLock } = taken;
   if (hasSegments(options) !== hasLog) {
     // Another member started on this directory at the same time, and has ended since.
+    logLock?.close();
     file.close();
     return bootstrap(options);
-  }
-  let logLock: DiskFile | null = null;
-  try {
-    if (hasLog) logLock = lockLog(disk, options.walDirectory);
-  } catch (error) {
-    file.close();
-    throw error;
   }
   let database: Database | undefined;
   try {
@@ -61,7 +56,7 @@ export function bootstrap(options: BootstrapOptions): Bootstrapped {
       refuseLostLog(options, database, paths);
       disk.makeDirectory(options.walDirectory);
     }
-    logLock ??= lockLog(disk, options.walDirectory);
+    logLock ??= takeForMember(options, { walDirectory }).logLock!;
     const started =
       first === null ? restart(options, database, paths) : start(options, database, paths, first);
     tieToLog(options, database, started.memberId);

@@ -34,8 +34,8 @@ import { saveSnapshotFile, WriteAheadLog } from "../../wal/index.ts";
 import { correctDatabase } from "../snapshots/correct-database.ts";
 import { configurationOf } from "../snapshots/snapshot-metadata.ts";
 import { type EtcdState, historyOf, membersOf, readState } from "./etcd-state.ts";
-import { openLocked } from "./open-database.ts";
 import { RemovedMember, StartProblem } from "./start-problem.ts";
+import { takeForMember } from "./take-for-member.ts";
 import { checkTakeover } from "./takeover-checks.ts";
 
 export interface TakeoverOptions {
@@ -115,7 +115,7 @@ export async function takeOverEtcd(
   const places = takeoverPlaces(disk, dataDirectory, walDirectory);
   if (!hasEtcdFiles(options)) return;
   // A running etcd holds this lock.
-  const lock = openLocked(options, `${places.snapshotDirectory}/db`);
+  const lock = takeForMember(options, { databasePath: `${places.snapshotDirectory}/db` }).database!;
   try {
     await finishExchange(options, places);
     if (hasEtcdLog(disk, walDirectory)) await takeOver(options, places, checkCluster);

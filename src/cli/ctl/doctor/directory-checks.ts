@@ -5,13 +5,13 @@ import { type MemberPaths, memberPaths } from "../../../base/member-paths.ts";
 import { rebuildAdvice } from "../../../base/recovery-advice.ts";
 import { shellWord } from "../../../base/shell-word.ts";
 import type { Check, Finding } from "../../../inspect/doctor/index.ts";
-import { type Disk, leastFreeBytes } from "../../../io/index.ts";
+import { leastFreeBytes } from "../../../io/index.ts";
 import type { MissingWrites } from "../../../server/index.ts";
 import { byteSizeText } from "../../output/index.ts";
-import { holdDatabase } from "../../util/repair/hold-database.ts";
 import { inspect } from "../../util/repair/inspect.ts";
 import { hasPlan } from "../../util/repair/repair-plan.ts";
 import { RepairProblem } from "../../util/repair/repair-problem.ts";
+import { type ToolContext, takeStoppedMember } from "../../util/stopped-member.ts";
 
 export interface DirectoryFacts {
   readonly paths: MemberPaths;
@@ -36,10 +36,11 @@ export interface DirectoryFacts {
 const FREE_BYTES = 1e9;
 
 export function directoryFacts(
-  disk: Disk,
+  context: ToolContext,
   dataDirectory: string,
   walDirectory: string,
 ): DirectoryFacts {
+  const { disk } = context;
   const paths = memberPaths(dataDirectory, walDirectory);
   const { snapshotDirectory } = paths;
   const names = disk.exists(snapshotDirectory) ? disk.list(snapshotDirectory) : [];
@@ -51,21 +52,17 @@ export function directoryFacts(
     brokenFiles: names.filter((name) => name.endsWith(".broken")),
   };
   try {
-    const held = holdDatabase(disk, paths);
-    try {
-      const { damaged, reason, recoversAtStart, missingWrites } = inspect(disk, paths);
-      return {
-        ...common,
-        problem: null,
-        remedy: null,
-        damaged,
-        reason,
-        recoversAtStart,
-        missingWrites,
-      };
-    } finally {
-      held?.close();
-    }
+    using _member = takeStoppedMember(context, paths, "read");
+    const { damaged, reason, recoversAtStart, missingWrites } = inspect(disk, paths);
+    return {
+      ...common,
+      problem: null,
+      remedy: null,
+      damaged,
+      reason,
+      recoversAtStart,
+      missingWrites,
+    };
   } catch (error) {
     if (!(error instanceof RepairProblem)) throw error;
     const { message: problem, remedy } = error;

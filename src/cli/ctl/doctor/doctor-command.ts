@@ -57,7 +57,7 @@ export const doctorCommand: Command<ControlContext> = {
     if (directory !== "") {
       if (!context.disk.isDirectory(directory)) badArguments(`${directory} is not a directory`);
       const { DIRECTORY_CHECKS, directoryFacts } = await import("./directory-checks.ts");
-      const facts = directoryFacts(context.disk, directory, withoutEndSlash(flags.text("wal-dir")));
+      const facts = directoryFacts(context, directory, withoutEndSlash(flags.text("wal-dir")));
       report(context, DIRECTORY_CHECKS, findingsOf(DIRECTORY_CHECKS, facts), isJson);
       return;
     }

@@ -4,7 +4,7 @@
  */
 import { withoutEndSlash } from "../../../base/directory-path.ts";
 import { type MemberPaths, memberPaths } from "../../../base/member-paths.ts";
-import { type Disk, type DiskFile, listContents } from "../../../io/index.ts";
+import { type Disk, listContents } from "../../../io/index.ts";
 import { isEtcdLog } from "../../../migrate/index.ts";
 import { discardLostCommitOfCopy } from "../../../server/index.ts";
 import {
@@ -20,11 +20,9 @@ import { goQuoteText } from "../../output/index.ts";
 import type { UtilityContext } from "../context.ts";
 import { copyBytes } from "../copy-bytes.ts";
 import { databaseProblem } from "../repair/check-database.ts";
-import { holdLog } from "../repair/hold-database.ts";
 import { inspect } from "../repair/inspect.ts";
-import { RepairProblem } from "../repair/repair-problem.ts";
 import { UnfinishedOutput } from "../restore/unfinished-output.ts";
-import { openWhenFree, withExpectedErrors } from "./database-command.ts";
+import { takeDatabase, withExpectedErrors } from "./database-command.ts";
 import { loggerOf, toolLog } from "./tool-log.ts";
 
 export const backupCommand: Command<UtilityContext> = {
@@ -45,7 +43,7 @@ with --force-new-cluster. To back up a running member, use \`etcdctl snapshot sa
   run: (context, flags) => withExpectedErrors(() => backUp(context, flags)),
 };
 
-async function backUp(context: UtilityContext, flags: FlagSet): Promise<void> {
+function backUp(context: UtilityContext, flags: FlagSet): void {
   if (!flags.flag("with-v3")) badArguments("--with-v3=false would leave nothing to copy");
   const { disk } = context;
   const path = (name: string): string => withoutEndSlash(flags.text(name));
@@ -53,11 +51,9 @@ async function backUp(context: UtilityContext, flags: FlagSet): Promise<void> {
   const target = memberPaths(path("backup-dir"), path("backup-wal-dir"));
   const pairs = directoryPairs(source, target);
   for (const [, to] of pairs) refuseFull(disk, to);
-  const held = await openWhenFree(context, source.databasePath, flags.number("timeout"));
+  using _member = takeDatabase(context, source, "read", flags.number("timeout"));
   const output = new UnfinishedOutput(disk);
-  let heldLog: DiskFile | null = null;
   try {
-    heldLog = holdLog(disk, source.walDirectory);
     for (const [from, to] of pairs) copyDirectory(context, output, from, to);
     disk.syncDirectory(target.memberDirectory);
     const logger = loggerOf(toolLog(context, "util/backup"));
@@ -68,10 +64,7 @@ async function backUp(context: UtilityContext, flags: FlagSet): Promise<void> {
     }
   } catch (error) {
     output.remove();
-    throw error instanceof RepairProblem ? new ExitError(ExitCode.error, error.message) : error;
-  } finally {
-    heldLog?.close();
-    held.close();
+    throw error;
   }
 }
 

@@ -5,13 +5,18 @@
 
 import { TreeDamage } from "../../../bbolt/index.ts";
 import { DatabaseDamage } from "../../../database/index.ts";
-import { DiskError, type DiskFile, type OpenOptions, pause } from "../../../io/index.ts";
+import { DiskError, type DiskFile } from "../../../io/index.ts";
 import { EtcdProblem } from "../../../migrate/index.ts";
 import { durationFlag, ExitCode, ExitError, type FlagSpec } from "../../args/index.ts";
-import type { UtilityContext } from "../context.ts";
+import { RepairProblem } from "../repair/repair-problem.ts";
+import {
+  type StoppedMember,
+  type ToolContext,
+  type ToolPaths,
+  takeStoppedMember,
+} from "../stopped-member.ts";
 
-const ASK_AGAIN_MS = 100;
-const EXPECTED = [DiskError, EtcdProblem, TreeDamage, DatabaseDamage];
+const EXPECTED = [DiskError, EtcdProblem, TreeDamage, DatabaseDamage, RepairProblem];
 
 export async function withExpectedErrors(run: () => Promise<void> | void): Promise<void> {
   try {
@@ -32,31 +37,16 @@ export const timeoutFlag: FlagSpec = {
   persistent: true,
 };
 
-/** Opens and locks the file, after waiting for a member that uses it. */
-export async function openWhenFree(
-  { disk, clock, io }: UtilityContext,
-  path: string,
+/** Like `takeStoppedMember`, for a command that cannot work without the database. */
+export function takeDatabase(
+  context: ToolContext,
+  paths: ToolPaths,
+  access: "read" | "write",
   timeoutMs: number,
-  options: OpenOptions = {},
-): Promise<DiskFile> {
-  if (!disk.exists(path)) {
-    throw new ExitError(ExitCode.error, `stat ${path}: no such file or directory`);
-  }
-  const untilMs = timeoutMs > 0 ? clock.monotonicMs() + timeoutMs : Number.POSITIVE_INFINITY;
-  for (let isSaid = false; ; isSaid = true) {
-    const file = disk.open(path, options);
-    if (file.tryLock()) return file;
-    file.close();
-    if (clock.monotonicMs() >= untilMs) {
-      const text = `failed to open database: timeout: a member is still using ${path}`;
-      throw new ExitError(ExitCode.badConnection, text);
-    }
-    if (!isSaid) {
-      io.stderr.write(
-        `waiting for etcd to close and release its lock on ${JSON.stringify(path)}. ` +
-          "To defrag a running etcd instance, omit --data-dir.\n",
-      );
-    }
-    await pause(clock, ASK_AGAIN_MS);
-  }
+): StoppedMember & { readonly database: DiskFile } {
+  const member = takeStoppedMember(context, paths, access, timeoutMs);
+  const { database } = member;
+  if (database !== null) return { ...member, database };
+  member[Symbol.dispose]();
+  throw new ExitError(ExitCode.error, `stat ${paths.databasePath}: no such file or directory`);
 }

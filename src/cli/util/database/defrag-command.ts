@@ -12,7 +12,7 @@ import { switchDatabase } from "../../../server/index.ts";
 import { type Command, ExitError, stringFlag } from "../../args/index.ts";
 import { byteSizeText } from "../../output/index.ts";
 import type { UtilityContext } from "../context.ts";
-import { openWhenFree, withExpectedErrors } from "./database-command.ts";
+import { takeDatabase, withExpectedErrors } from "./database-command.ts";
 import { toolLog } from "./tool-log.ts";
 
 const PAGE_CACHE_BYTES = 64 << 20;
@@ -40,16 +40,13 @@ export async function defragmentFiles(
   }
 }
 
-async function defragment(
-  context: UtilityContext,
-  dataDirectory: string,
-  timeoutMs: number,
-): Promise<void> {
-  const { disk, clock } = context;
+function defragment(context: UtilityContext, dataDirectory: string, timeoutMs: number): void {
+  const { clock } = context;
   const log = toolLog(context, "util/defrag");
   const paths = memberPaths(withoutEndSlash(dataDirectory), "");
   const path = paths.databasePath;
-  const file = await openWhenFree(context, path, timeoutMs);
+  using member = takeDatabase(context, paths, "write", timeoutMs);
+  const { disk, database: file } = member;
   const startMs = clock.monotonicMs();
   const before = file.sizeBytes();
   log("defragmenting", [
@@ -57,19 +54,15 @@ async function defragment(
     ["current-db-size-bytes", before],
     ["current-db-size", byteSizeText(before)],
   ]);
-  try {
-    const after = rewrite(disk, file, `${path}.tmp`);
-    switchDatabase(disk, `${path}.tmp`, path, { keepsIndex: true });
-    log("finished defragmenting directory", [
-      ["path", path],
-      ["current-db-size-bytes-diff", after - before],
-      ["current-db-size-bytes", after],
-      ["current-db-size", byteSizeText(after)],
-      ["took", `${Math.round(clock.monotonicMs() - startMs)}ms`],
-    ]);
-  } finally {
-    file.close();
-  }
+  const after = rewrite(disk, file, `${path}.tmp`);
+  switchDatabase(disk, `${path}.tmp`, path, { keepsIndex: true });
+  log("finished defragmenting directory", [
+    ["path", path],
+    ["current-db-size-bytes-diff", after - before],
+    ["current-db-size-bytes", after],
+    ["current-db-size", byteSizeText(after)],
+    ["took", `${Math.round(clock.monotonicMs() - startMs)}ms`],
+  ]);
 }
 
 /** Writes the compacted file and returns its size. */

@@ -15,7 +15,7 @@ import {
 } from "../../args/index.ts";
 import { prefixRange, singleKey } from "../../output/key-range.ts";
 import type { UtilityContext } from "../context.ts";
-import { openWhenFree, withExpectedErrors } from "./database-command.ts";
+import { takeDatabase, withExpectedErrors } from "./database-command.ts";
 import { openFileStore } from "./file-store.ts";
 import { failIfWritesAreMissing } from "./missing-writes.ts";
 
@@ -46,29 +46,25 @@ async function printKeys(context: UtilityContext, flags: FlagSet): Promise<void>
   const isList = flags.flag("prefix");
   const { key, range_end } = isList ? prefixRange(word) : singleKey(word);
   const path = databaseIn(context.disk, source);
-  const file = await openWhenFree(context, path, flags.number("timeout"), { readOnly: true });
-  try {
-    const options = { revision: flags.number("rev"), limit: 0, countOnly: false, keysOnly: false };
-    const found = openFileStore(file).range(key, range_end, options);
-    if (typeof found === "string") {
-      const text = `the revision ${found === "future" ? "is in the future" : "was compacted"}`;
-      throw new ExitError(ExitCode.error, text);
-    }
-    const records = found.kvs.map((record) => decodeKeyValue(record));
-    const { stdout } = context.io;
-    if (flags.flag("decode")) {
-      const { readableRecords } = await import("../../output/readable-records.ts");
-      const showsManagers = flags.flag("show-managed-fields");
-      stdout.write(readableRecords(records, isList, showsManagers, stdout.isTTY === true));
-    } else {
-      const end = utf8("\n");
-      stdout.write(concatBytes(records.flatMap((each) => [each.key, end, each.value, end])));
-    }
-    // This comes last, because the keys that remain may be all that can be saved.
-    failIfWritesAreMissing(context, path);
-  } finally {
-    file.close();
+  using member = takeDatabase(context, { databasePath: path }, "read", flags.number("timeout"));
+  const options = { revision: flags.number("rev"), limit: 0, countOnly: false, keysOnly: false };
+  const found = openFileStore(member.database).range(key, range_end, options);
+  if (typeof found === "string") {
+    const text = `the revision ${found === "future" ? "is in the future" : "was compacted"}`;
+    throw new ExitError(ExitCode.error, text);
   }
+  const records = found.kvs.map((record) => decodeKeyValue(record));
+  const { stdout } = context.io;
+  if (flags.flag("decode")) {
+    const { readableRecords } = await import("../../output/readable-records.ts");
+    const showsManagers = flags.flag("show-managed-fields");
+    stdout.write(readableRecords(records, isList, showsManagers, stdout.isTTY === true));
+  } else {
+    const end = utf8("\n");
+    stdout.write(concatBytes(records.flatMap((each) => [each.key, end, each.value, end])));
+  }
+  // This comes last, because the keys that remain may be all that can be saved.
+  failIfWritesAreMissing(context, path);
 }
 
 /** A data directory has its database in a folder. */

@@ -15,7 +15,7 @@ import {
 } from "../../args/index.ts";
 import type { UtilityContext } from "../context.ts";
 import { type Fact, factPrinter } from "../facts.ts";
-import { openWhenFree, withExpectedErrors } from "./database-command.ts";
+import { takeDatabase, withExpectedErrors } from "./database-command.ts";
 import { openFileStore } from "./file-store.ts";
 import { failIfWritesAreMissing } from "./missing-writes.ts";
 
@@ -50,19 +50,14 @@ export const hashkvCommand: Command<UtilityContext> = {
   run: (context, flags) => withExpectedErrors(() => printHash(context, flags)),
 };
 
-async function printHash(context: UtilityContext, flags: FlagSet): Promise<void> {
+function printHash(context: UtilityContext, flags: FlagSet): void {
   const revision = flags.number("rev");
   if (revision < 0) badArguments("--rev must be a revision, or 0 for the latest");
   const print = factPrinter(FACTS, flags.text("write-out"), context.output);
-  const file = await openWhenFree(context, flags.words[0]!, flags.number("timeout"), {
-    readOnly: true,
-  });
-  try {
-    context.io.stdout.write(print(hashOf(file, revision)));
-    failIfWritesAreMissing(context, flags.words[0]!);
-  } finally {
-    file.close();
-  }
+  const databasePath = flags.words[0]!;
+  using member = takeDatabase(context, { databasePath }, "read", flags.number("timeout"));
+  context.io.stdout.write(print(hashOf(member.database, revision)));
+  failIfWritesAreMissing(context, databasePath);
 }
 
 function hashOf(file: DiskFile, wanted: number): FileHash {

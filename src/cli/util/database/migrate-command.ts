@@ -20,7 +20,7 @@ import {
   stringFlag,
 } from "../../args/index.ts";
 import type { UtilityContext } from "../context.ts";
-import { openWhenFree, withExpectedErrors } from "./database-command.ts";
+import { takeDatabase, withExpectedErrors } from "./database-command.ts";
 import { toolLog } from "./tool-log.ts";
 
 const PAGE_CACHE_BYTES = 1 << 20;
@@ -44,36 +44,32 @@ export const migrateCommand: Command<UtilityContext> = {
   run: (context, flags) => withExpectedErrors(() => migrate(context, flags)),
 };
 
-async function migrate(context: UtilityContext, flags: FlagSet): Promise<void> {
+function migrate(context: UtilityContext, flags: FlagSet): void {
   const target = targetMinor(flags.text("target-version"));
   const paths = memberPaths(withoutEndSlash(flags.text("data-dir")), "");
   const log = toolLog(context, "util/migrate");
-  const file = await openWhenFree(context, paths.databasePath, flags.number("timeout"));
-  try {
-    const database = Database.open({
-      file,
-      pageCacheBytes: PAGE_CACHE_BYTES,
-      onFailure: (error) => {
-        throw error;
-      },
-    });
-    const version = database.get("meta", META_STORAGE_VERSION);
-    const current =
-      version === undefined ? MARKED_MINOR - 1 : Number(utf8Text(version).split(".")[1]);
-    if (current === target) {
-      log("storage version up-to-date", [["storage-version", `3.${current}`]]);
-      return;
-    }
-    if (target < MARKED_MINOR && !flags.flag("force")) refuseNewerLog(context, paths);
-    if (target < MARKED_MINOR) database.delete("meta", META_STORAGE_VERSION);
-    else database.put("meta", META_STORAGE_VERSION, utf8(`3.${target}.0`));
-    database.commitToBothMetasNow();
-    for (let minor = current; minor !== target; ) {
-      minor += Math.sign(target - minor);
-      log("updated storage version", [["new-storage-version", `3.${minor}.0`]]);
-    }
-  } finally {
-    file.close();
+  using member = takeDatabase(context, paths, "write", flags.number("timeout"));
+  const database = Database.open({
+    file: member.database,
+    pageCacheBytes: PAGE_CACHE_BYTES,
+    onFailure: (error) => {
+      throw error;
+    },
+  });
+  const version = database.get("meta", META_STORAGE_VERSION);
+  const current =
+    version === undefined ? MARKED_MINOR - 1 : Number(utf8Text(version).split(".")[1]);
+  if (current === target) {
+    log("storage version up-to-date", [["storage-version", `3.${current}`]]);
+    return;
+  }
+  if (target < MARKED_MINOR && !flags.flag("force")) refuseNewerLog(context, paths);
+  if (target < MARKED_MINOR) database.delete("meta", META_STORAGE_VERSION);
+  else database.put("meta", META_STORAGE_VERSION, utf8(`3.${target}.0`));
+  database.commitToBothMetasNow();
+  for (let minor = current; minor !== target; ) {
+    minor += Math.sign(target - minor);
+    log("updated storage version", [["new-storage-version", `3.${minor}.0`]]);
   }
 }
 

@@ -1,12 +1,10 @@
 /** Keeps the commands that use a database without its log from passing it off as complete. */
-import { memberPaths } from "../../../base/member-paths.ts";
+import { dataDirectoryOf, memberPaths } from "../../../base/member-paths.ts";
 import { NewerFormat } from "../../../base/newer-format.ts";
 import { type Disk, DiskError } from "../../../io/index.ts";
 import { findMissingWrites, type MissingWrites } from "../../../server/index.ts";
 import { ExitCode, ExitError } from "../../args/index.ts";
 import type { UtilityContext } from "../context.ts";
-
-const IN_DATA_DIRECTORY = /^(?:(.*)\/)?member\/snap\/db$/;
 
 /**
  * Returns why a command must fail, or null. A file that is merely behind its log after a crash only
@@ -36,9 +34,9 @@ export function failIfWritesAreMissing(
 }
 
 function missingWritesOf(disk: Disk, path: string): MissingWrites | null {
-  const match = IN_DATA_DIRECTORY.exec(path);
+  const directory = dataDirectoryOf(path);
   try {
-    const walDirectory = match && memberPaths(match[1] ?? ".", "").walDirectory;
+    const walDirectory = directory === null ? null : memberPaths(directory, "").walDirectory;
     return findMissingWrites(disk, path, walDirectory);
   } catch (error) {
     // The command does not need the log, which a running member may also be trimming.

@@ -12,8 +12,8 @@ import { WalDamage } from "../../../wal/index.ts";
 import { badArguments, ExitCode, ExitError, type FlagSet } from "../../args/index.ts";
 import { consoleLine, goQuoteText, type LogLine } from "../../output/index.ts";
 import type { UtilityContext } from "../context.ts";
-import { holdDatabase } from "../repair/hold-database.ts";
 import { RepairProblem } from "../repair/repair-problem.ts";
+import { takeStoppedMember } from "../stopped-member.ts";
 import { exportMember } from "./export-member.ts";
 
 export async function runExport(context: UtilityContext, flags: FlagSet): Promise<void> {
@@ -39,12 +39,8 @@ export async function runExport(context: UtilityContext, flags: FlagSet): Promis
     io.stderr.write(consoleLine(clock.wallMs(), line));
   };
   try {
-    const held = holdDatabase(disk, source);
-    try {
-      exportMember({ disk, clock, log, source, target: memberPaths(output, "") });
-    } finally {
-      held?.close();
-    }
+    using _member = takeStoppedMember(context, source, "read");
+    exportMember({ disk, clock, log, source, target: memberPaths(output, "") });
   } catch (error) {
     if (!isExpected(error)) throw error;
     fail(error.message);

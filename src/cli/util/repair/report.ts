@@ -2,6 +2,7 @@
 
 import type { MemberPaths } from "../../../base/member-paths.ts";
 import { rebuildAdvice } from "../../../base/recovery-advice.ts";
+import { shellWord } from "../../../base/shell-word.ts";
 import { hexId } from "../../../state/cluster/index.ts";
 import type { SnapshotFileContent, WalReport } from "../../../wal/index.ts";
 import type { DatabaseState } from "./check-database.ts";
@@ -26,7 +27,17 @@ export function reportLines(paths: MemberPaths, inspection: Inspection): string[
     return [...lines, "result     nothing is damaged"];
   }
   const advice = adviceOf(inspection);
-  return [...lines, `result     the ${damaged} is damaged: ${reason}`, `repair     ${advice}`];
+  lines.push(`result     the ${damaged} is damaged: ${reason}`, `repair     ${advice}`);
+  if (database.kind === "whole" && !inspection.recoversAtStart) {
+    lines.push(
+      "rescue     the database file itself is intact. Files that were copied from a running member often do not",
+      "           match. If no member or backup has newer data, create a new cluster from the database, which",
+      `           loses all writes after revision ${database.revision}:`,
+      `           cairn util snapshot restore ${shellWord(paths.databasePath)} --skip-hash-check ` +
+        "--allow-missing-writes --bump-revision=1000000000 --mark-compacted --data-dir=NEW_DIR",
+    );
+  }
+  return lines;
 }
 
 function adviceOf({ damaged, memberCount, recoversAtStart }: Inspection): string {

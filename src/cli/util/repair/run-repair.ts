@@ -12,8 +12,8 @@ import { badArguments, ExitCode, ExitError, type FlagSet } from "../../args/inde
 import { withSession } from "../../ctl/session.ts";
 import { onInterrupt } from "../../signals.ts";
 import type { UtilityContext } from "../context.ts";
+import { takeStoppedMember } from "../stopped-member.ts";
 import { ClientPeers } from "./client-peers.ts";
-import { holdDatabase } from "./hold-database.ts";
 import { type Inspection, inspect } from "./inspect.ts";
 import { hasPlan } from "./repair-plan.ts";
 import { RepairProblem } from "./repair-problem.ts";
@@ -42,13 +42,9 @@ export async function runRepair(context: UtilityContext, flags: FlagSet): Promis
     withoutEndSlash(flags.text("wal-dir")),
   );
   try {
-    const held = holdDatabase(context.disk, paths);
-    try {
-      if (isWanted) await repair(context, flags, paths);
-      else report(context, paths);
-    } finally {
-      held?.close();
-    }
+    using member = takeStoppedMember(context, paths, isWanted ? "write" : "read");
+    if (isWanted) await repair({ ...context, disk: member.disk }, flags, paths);
+    else report(context, paths);
   } catch (error) {
     const isExpected = [DiskError, NewerFormat, RepairProblem].some(
       (kind) => error instanceof kind,

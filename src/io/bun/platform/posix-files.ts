@@ -3,6 +3,7 @@ import * as fs from "node:fs";
 import type { PlatformFiles } from "./platform-files.ts";
 import type { PosixCalls } from "./posix-calls.ts";
 
+const LOCK_SH = 1;
 const LOCK_EX = 2;
 const LOCK_NB = 4;
 const F_FULLFSYNC = 51;
@@ -24,7 +25,9 @@ export class PosixFiles implements PlatformFiles {
   }
 
   tryLock(descriptor: number): boolean {
-    const error = this.calls().flock(descriptor, LOCK_EX | LOCK_NB);
+    let error = this.calls().flock(descriptor, LOCK_EX | LOCK_NB);
+    // NFS gives a file that is open for reading only a shared lock, which also keeps writers out.
+    if (error?.code === "EBADF") error = this.calls().flock(descriptor, LOCK_SH | LOCK_NB);
     if (error === null) return true;
     if (error.code === "EAGAIN" || error.code === "EWOULDBLOCK") return false;
     throw error;

@@ -1,0 +1,82 @@
+/** Ends the process of a member before it changes a data directory that another program has taken or changed. */
+import { memberPaths, OWNER_FILE } from "../../base/member-paths.ts";
+import { BunClock, OwnerRecord, type WriteObserver } from "../../io/bun/index.ts";
+import type { RootLogger } from "../../io/bun/log/index.ts";
+import { poll } from "../../io/index.ts";
+import type { Config } from "../../member/settings/index.ts";
+import { logLockPath } from "../../wal/index.ts";
+import { EssentialFiles } from "./essential-files.ts";
+import { hasProgram, hasProgramExited } from "./program-signals.ts";
+import { EXIT_FAILED, EXIT_OK } from "./refuse.ts";
+
+const CHECK_MS = 1000;
+
+export class DirectoryGuard implements WriteObserver {
+  readonly owner: OwnerRecord;
+  readonly #files: EssentialFiles;
+  readonly #observer: WriteObserver | undefined;
+
+  /** `observer` is also told of each write. */
+  constructor(config: Config, log: RootLogger, observer?: WriteObserver) {
+    const exit = (message: string, fields: Record<string, string>): never => {
+      log.fatal(message, fields);
+      process.exit(EXIT_FAILED);
+    };
+    const clock = new BunClock();
+    const { dataDirectory, databasePath, walDirectory } = memberPaths(
+      config["data-dir"],
+      config["wal-dir"],
+    );
+    this.#observer = observer;
+    this.owner = new OwnerRecord({
+      dataDirectory,
+      clock,
+      createsRecord: true,
+      onLost: (error) =>
+        exit("the data directory has another owner; exiting to avoid overwriting its data", {
+          error,
+        }),
+    });
+    // Programs remove stores that are still open, and may begin with any of the three directories.
+    const others = hasProgram ? [logLockPath(walDirectory), `${dataDirectory}/${OWNER_FILE}`] : [];
+    this.#files = new EssentialFiles([databasePath, ...others], (path) =>
+      exit("another program has replaced a file of this member; exiting to preserve the log", {
+        path,
+      }),
+    );
+    poll(clock, CHECK_MS, () => this.#files.checkInBackground());
+    process.on("exit", () => this.owner.release());
+  }
+
+  /** The wait for the lock blocks the thread, which therefore cannot see the end of its input. */
+  onWaiting(): void {
+    if (hasProgramExited()) process.exit(EXIT_OK);
+  }
+
+  tryAcquire(): boolean {
+    return this.owner.tryAcquire();
+  }
+
+  /** Called when a member has opened its files. */
+  onOpened(): void {
+    this.owner.renew();
+    this.#files.accept();
+  }
+
+  beforeWrite(path: string): void {
+    this.#observer?.beforeWrite(path);
+    this.owner.beforeWrite();
+  }
+
+  afterWrite(path: string): void {
+    this.#observer?.afterWrite?.(path);
+  }
+
+  beforeNameChange(path: string): void {
+    this.#files.beforeNameChange(path);
+  }
+
+  afterNameChange(path: string): void {
+    this.#files.afterNameChange(path);
+  }
+}

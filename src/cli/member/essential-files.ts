@@ -1,0 +1,74 @@
+/**
+ * Notices that another program has replaced or removed a file without which the store is lost, such as the database.
+ * The member would otherwise keep writing to a file without a name, and release the log that has the only other copy.
+ */
+import { type BigIntStats, promises, statSync } from "node:fs";
+import { resolve, sep } from "node:path";
+import { DiskError } from "../../io/index.ts";
+
+export class EssentialFiles {
+  /** The identity of each path after the member's own last change, or null if it had no file. */
+  readonly #identities: Map<string, string | null>;
+  readonly #onReplaced: (path: string) => never;
+  #isWatching = false;
+
+  constructor(paths: readonly string[], onReplaced: (path: string) => never) {
+    this.#identities = new Map(paths.map((path) => [resolve(path), null]));
+    this.#onReplaced = onReplaced;
+  }
+
+  /** Accepts the files as they are now, and watches them from then on. The member must hold the lock of the directory. */
+  accept(): void {
+    this.#isWatching = true;
+    for (const path of this.#identities.keys()) this.#identities.set(path, identityAt(path));
+  }
+
+  /** Throws DiskError if a file is gone, so that nothing is created in a store that is being removed. */
+  beforeNameChange(changedPath: string): void {
+    for (const path of this.#identities.keys()) {
+      if (!this.#verify(path)) {
+        throw new DiskError("change", changedPath, "ENOENT", `another program has removed ${path}`);
+      }
+    }
+  }
+
+  afterNameChange(changedPath: string): void {
+    if (!this.#isWatching) return;
+    const prefix = resolve(changedPath) + sep;
+    for (const path of this.#identities.keys()) {
+      if ((path + sep).startsWith(prefix)) this.#identities.set(path, identityAt(path));
+    }
+  }
+
+  /** Looks for replaced files on another thread. After a mere removal, the member can still serve a snapshot. */
+  async checkInBackground(): Promise<void> {
+    for (const [path, known] of this.#identities) {
+      if (known === null) continue;
+      const stats = await promises.stat(path, { bigint: true }).catch(() => null);
+      // The member itself may have replaced the file in the meantime.
+      if (stats !== null && identityOf(stats) !== known) this.#verify(path);
+    }
+  }
+
+  /** Returns false if the file was removed, and ends the process if it was replaced. */
+  #verify(path: string): boolean {
+    const known = this.#identities.get(path);
+    if (known === null) return true;
+    const found = identityAt(path);
+    if (found !== null && found !== known) this.#onReplaced(path);
+    return found !== null;
+  }
+}
+
+function identityAt(path: string): string | null {
+  try {
+    return identityOf(statSync(path, { bigint: true }));
+  } catch {
+    return null;
+  }
+}
+
+/** A mount that caches names still finds a file that was replaced through another mount, but without links. */
+function identityOf({ ino, nlink }: BigIntStats): string {
+  return `${ino} ${nlink > 0n}`;
+}

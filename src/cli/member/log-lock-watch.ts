@@ -1,0 +1,31 @@
+/**
+ * Notices that a store was removed, or replaced by a copy, from the lock file of its log. No running member writes or
+ * replaces that file, whereas a copy does one or the other.
+ */
+import { type BigIntStats, promises, statSync } from "node:fs";
+
+export class LogLockWatch {
+  readonly #path: string;
+  #known: BigIntStats;
+
+  /** The member must have the file open, so that no other file can get its inode number. */
+  constructor(path: string) {
+    this.#path = path;
+    this.#known = statSync(path, { bigint: true });
+  }
+
+  isUnchanged(): boolean {
+    return this.#accepts(statSync(this.#path, { bigint: true, throwIfNoEntry: false }));
+  }
+
+  async isUnchangedInBackground(): Promise<boolean> {
+    return this.#accepts(await promises.stat(this.#path, { bigint: true }).catch(() => undefined));
+  }
+
+  #accepts(found: BigIntStats | undefined): boolean {
+    if (found?.ino !== this.#known.ino || found.dev !== this.#known.dev) return false;
+    // `touch` sets all three times to the present. A copy leaves the access time, or sets an earlier one.
+    if (found.mtimeNs === found.atimeNs && found.mtimeNs === found.ctimeNs) this.#known = found;
+    return found.mtimeNs === this.#known.mtimeNs;
+  }
+}
