@@ -30,6 +30,7 @@ export interface MemberSample {
   readonly diskStallsTotal: number;
   /** Age of the oldest unfinished sync of the log. */
   readonly diskStalledSeconds: number;
+  readonly snapshotTransfers: readonly SnapshotTransferSample[];
   /** Free space for the database or for the log, whichever is less; undefined if it is unknown. */
   readonly diskFreeBytes: number | undefined;
   /** Description of corruption in the database file, or null. */
@@ -285,4 +286,15 @@ export interface SpaceBreakdown {
   readonly pinnedBytes: number;
   /** Files of the write-ahead log. */
   readonly logBytes: number;
+}
+
+/** A snapshot that this member is sending, or is waiting to send or to retry. */
+export interface SnapshotTransferSample {
+  readonly memberId: bigint;
+  readonly sentBytes: number;
+  /** 0 until the transfer begins. */
+  readonly totalBytes: number;
+  readonly seconds: number;
+  /** Number of consecutive transfers to the member that have failed. */
+  readonly failures: number;
 }

@@ -121,9 +121,9 @@ describe("probe", () => {
     for (let i = 0; i < 3; i++) {
       one.raft.step(heartbeatResponse({ from: 2, term: 1 }));
       one.raft.step(heartbeatResponse({ from: 2, term: 1 }));
-      const sent = appendsTo(one, 2n);
-      expect(sent.length).toBeGreaterThan(0);
-      expect(sent.every(({ previousIndex }) => previousIndex === 1)).toBe(true);
+      // The entries may still be on a slow link, so they are not sent again.
+      expect(appendsTo(one, 2n)).toMatchObject([{ previousIndex: 1, entries: [] }]);
+      one.tick();
     }
   });
 

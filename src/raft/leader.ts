@@ -80,6 +80,7 @@ function followerAnswered(core: RaftCore, leader: Leader, message: FollowerAnswe
   // The member was removed in the meantime.
   if (progress === undefined) return;
   progress.recentlyActive = true;
+  progress.heardTick = core.ticks;
   switch (message.kind) {
     case "append-accepted":
       appendAccepted(core, leader, progress, message);

@@ -24,6 +24,10 @@ export class Progress {
   pendingSnapshotIndex = 0;
   /** True if anything came from the member since the leader last checked its quorum. */
   recentlyActive: boolean;
+  /** The leader's tick at which the member last responded, or -Infinity. */
+  heardTick = Number.NEGATIVE_INFINITY;
+  /** The leader's tick at which it last checked for lost appends. */
+  lossCheckTick = 0;
   /** Newest read round that the member confirmed in this term, or 0. */
   confirmedRound = 0;
   /** The leader's tick at which it sent the newest heartbeat that was answered, or 0. */
@@ -37,6 +41,13 @@ export class Progress {
   #sentCommit = 0;
   /** True while the next append waits for an answer or a heartbeat. */
   #paused = false;
+  /** True while a probe with entries is unanswered. It may still be on a slow link, so it is repeated without them. */
+  #isProbeSent = false;
+  /**
+   * Index at which a member that gets a copy of the state has caught up, or 0. It is Infinity until
+   * the member accepts entries after that copy.
+   */
+  #catchUpIndex = 0;
 
   constructor(next: number, inflights: Inflights, recentlyActive: boolean) {
     assert(next > 0, `the next index must be at least 1, but is ${next}`);
@@ -54,7 +65,18 @@ export class Progress {
    * each heartbeat, to learn what was lost.
    */
   mayCarryEntries(): boolean {
-    return this.state !== "replicate" || !this.inflights.isFull();
+    return this.state === "replicate" ? !this.inflights.isFull() : !this.#isProbeSent;
+  }
+
+  /**
+   * Returns the index after which the log should be kept for this member, or Infinity. A member that
+   * is catching up counts even while it is silent, because it may restart to install its copy.
+   */
+  neededAfter(logFirstIndex: number, isResponding: boolean): number {
+    const isFed = this.state === "replicate" || (this.state === "probe" && isResponding);
+    if (!isFed && this.match >= this.#catchUpIndex) return Number.POSITIVE_INFINITY;
+    if (this.match + 1 >= logFirstIndex) return this.match;
+    return this.next >= logFirstIndex ? this.next - 1 : Number.POSITIVE_INFINITY;
   }
 
   /**
@@ -79,7 +101,8 @@ export class Progress {
       this.#paused = this.inflights.isFull();
     } else {
       assert(this.state === "probe", `an append was sent while in state ${this.state}`);
-      if (count > 0) this.#paused = true;
+      this.#isProbeSent ||= count > 0;
+      this.#paused = this.#isProbeSent;
     }
     this.#sentCommit = commit;
   }
@@ -93,6 +116,26 @@ export class Progress {
     this.pendingSnapshotIndex = index;
     this.next = index + 1;
     this.#sentCommit = index;
+    this.#catchUpIndex = 0;
+  }
+
+  /** Notes the index of the state that is being transferred, or 0 if the transfer has failed. */
+  snapshotIndexReported(index: number): void {
+    if (this.state !== "snapshot") return;
+    if (index > 0) this.snapshotSent(index);
+    this.#catchUpIndex = index > 0 ? Number.POSITIVE_INFINITY : 0;
+  }
+
+  /** Notes that the member fetches a state by itself, which probably includes `index`. */
+  repairReported(index: number): void {
+    if (this.state === "snapshot") return;
+    if (this.state === "probe") this.next = Math.max(this.next, index + 1);
+    this.#catchUpIndex = Number.POSITIVE_INFINITY;
+  }
+
+  /** Notes that replication has resumed while the leader's log ended at `lastIndex`. */
+  resumed(lastIndex: number): void {
+    this.#catchUpIndex = Math.min(this.#catchUpIndex, lastIndex);
   }
 
   /**
@@ -129,6 +172,7 @@ export class Progress {
     this.next = Math.max(Math.min(rejectedIndex, hintIndex + 1), this.match + 1);
     this.#sentCommit = Math.min(this.#sentCommit, this.next - 1);
     this.#paused = false;
+    this.#isProbeSent = false;
     return true;
   }
 
@@ -178,6 +222,7 @@ export class Progress {
     this.state = state;
     this.pendingSnapshotIndex = 0;
     this.#paused = false;
+    this.#isProbeSent = false;
     this.inflights.clear();
   }
 }

@@ -37,7 +37,12 @@ import type {
   Refusal,
   RoleName,
 } from "./ready.ts";
-import { sendAcknowledgedCommits, sendCommits, sendHeartbeat } from "./replication.ts";
+import {
+  neededByFollowers,
+  sendAcknowledgedCommits,
+  sendCommits,
+  sendHeartbeat,
+} from "./replication.ts";
 import { stepRole, tickRole } from "./role-rules.ts";
 import type { HardState } from "./types.ts";
 
@@ -156,6 +161,31 @@ export class RaftMember {
   reportConnected(member: bigint): void {
     const { role } = this.#core;
     if (role.kind === "leader") sendHeartbeat(this.#core, role, member);
+  }
+
+  /**
+   * Notes the index of the state that is on its way to a member, which may be later than the one
+   * that raft asked for. The log after it is kept for the member. The index 0 releases that log.
+   */
+  reportSnapshotIndex(member: bigint, index: number): void {
+    const { role } = this.#core;
+    if (role.kind === "leader") role.progress.get(member)?.snapshotIndexReported(index);
+  }
+
+  /** Notes that a member is about to fetch the current state from any peer, and will need the log after it. */
+  reportRepair(member: bigint): void {
+    const { role, log } = this.#core;
+    if (role.kind === "leader")
+      role.progress.get(member)?.repairReported(log.snapshot()?.index ?? 0);
+  }
+
+  /**
+   * Returns the index after which followers still need the log, or Infinity. The caller may drop
+   * those entries anyway, and a follower that lacks dropped entries no longer counts.
+   */
+  neededAfter(): number {
+    const { role } = this.#core;
+    return role.kind === "leader" ? neededByFollowers(this.#core, role) : Number.POSITIVE_INFINITY;
   }
 
   /** Notes the end of a snapshot's transfer to a member, which gets no entries before this call. */

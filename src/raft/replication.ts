@@ -172,7 +172,9 @@ export function appendAccepted(
         `${message.index}, but the leader's log ends at ${log.lastIndex}`,
     );
   }
+  const { state } = progress;
   if (!progress.accepted(message.index, log.firstSendableIndex())) return;
+  if (progress.state !== state) progress.resumed(log.lastIndex);
   advanceCommit(core, leader);
   if (message.from === leader.transferTarget) handOver(core, leader);
 }
@@ -191,10 +193,13 @@ export function heartbeatAnswered(
   progress: Progress,
   message: HeartbeatResponse,
 ): void {
-  progress.heartbeatAnswered();
   progress.confirmedTick = Math.max(progress.confirmedTick, message.tick);
-  // The last append may be lost, or all that fill the window. An empty one finds out.
-  if (progress.match < core.log.lastIndex || progress.state === "probe") {
+  // The last append may be lost, or all that fill the window. An empty one finds out. Reads cause many
+  // heartbeats per tick, and as many appends would overflow the queue of a slow link.
+  const mayBeLost = progress.match < core.log.lastIndex || progress.state === "probe";
+  if (mayBeLost && progress.lossCheckTick < core.ticks) {
+    progress.lossCheckTick = core.ticks;
+    progress.heartbeatAnswered();
     sendAppend(core, message.from, progress, true);
   }
   if (message.readRound > progress.confirmedRound) {
@@ -295,6 +300,17 @@ export function alignProgress(core: RaftCore, leader: Leader, next: number): voi
   }
   const rows = Array.from(progress, ([member, row]) => ({ member, progress: row }));
   leader.followers = rows.filter(({ member }) => member !== core.id);
+}
+
+/** Returns the index after which followers still need the log, or Infinity. */
+export function neededByFollowers(core: RaftCore, leader: Leader): number {
+  const firstIndex = core.log.firstSendableIndex();
+  const sinceTick = core.ticks - core.options.electionTimeoutTicks;
+  let index = Number.POSITIVE_INFINITY;
+  for (const { progress } of leader.followers) {
+    index = Math.min(index, progress.neededAfter(firstIndex, progress.heardTick >= sinceTick));
+  }
+  return index;
 }
 
 /** Returns whether a majority of the voters was heard since the last call. */

@@ -30,6 +30,66 @@ function needsSnapshot(one: TestMember) {
   return ofKind(one.settle(), "snapshot");
 }
 
+describe("the log that followers need", () => {
+  /** Commits an entry with member 3, while an election timeout passes without a message from member 2. */
+  function advance(one) {
+    const index = one.propose("x");
+    one.settle();
+    for (let i = 0; i < 11; i++) {
+      one.raft.step(accepted({ from: 3, term: 1, index }));
+      one.tick();
+    }
+    one.settle();
+  }
+
+  /** Returns a leader that has asked for a snapshot at 5, is sending one at 6, and has entry 7. */
+  function sendingLeader() {
+    const one = compactedLeader();
+    needsSnapshot(one);
+    advance(one);
+    one.raft.reportSnapshotIndex(2n, one.compact().index);
+    advance(one);
+    return one;
+  }
+
+  test("begins after the snapshot that was sent, until the follower has caught up", () => {
+    const one = sendingLeader();
+    expect(one.raft.neededAfter()).toBe(6);
+    one.raft.reportSnapshot(2n, true);
+    advance(one);
+    expect(one.raft.neededAfter()).toBe(6);
+    one.raft.step(heartbeatResponse({ from: 2, term: 1 }));
+    expect(one.settle()).toMatchObject([{ kind: "append", to: 2n, previousIndex: 6 }]);
+    const neededAfterOutage = (index) => {
+      one.raft.step(accepted({ from: 2, term: 1, index }));
+      one.raft.reportUnreachable(2n);
+      advance(one);
+      return one.raft.neededAfter();
+    };
+    expect(neededAfterOutage(7)).toBe(7);
+    expect(neededAfterOutage(8)).toBe(one.raft.lastIndex);
+  });
+
+  test("is released when the transfer fails, or when a part of it has been dropped", () => {
+    for (const end of [(one) => one.raft.reportSnapshotIndex(2n, 0), (one) => one.compact()]) {
+      const one = sendingLeader();
+      end(one);
+      expect(one.raft.neededAfter()).toBe(7);
+    }
+  });
+
+  test("includes the entries after the copy that a silent member fetches for a repair", () => {
+    const one = compactedLeader();
+    needsSnapshot(one);
+    one.raft.reportSnapshot(2n, false);
+    one.raft.reportRepair(2n);
+    advance(one);
+    expect(one.raft.neededAfter()).toBe(5);
+    one.raft.step(heartbeatResponse({ from: 2, term: 1 }));
+    expect(one.settle()).toMatchObject([{ kind: "append", to: 2n, previousIndex: 5 }]);
+  });
+});
+
 describe("sending", () => {
   test("a follower behind the log's first entry is sent a snapshot, and nothing else", () => {
     // The follower's match is 1, which is compacted away.

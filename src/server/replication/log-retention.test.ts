@@ -10,7 +10,6 @@ function log(extra: Partial<LogInMemory> = {}): LogInMemory {
     firstIndex: 1,
     appliedIndex: 100,
     durableIndex: 100,
-    activeMatches: [],
     neededAfter: Number.POSITIVE_INFINITY,
     bytes: 100,
     bytesOf: () => 1,
@@ -23,10 +22,9 @@ test("compactTo keeps the last entries for those who come back soon", () => {
   expect(compactTo(log({ appliedIndex: 5, durableIndex: 5, bytes: 5 }), LIMITS)).toBe(0);
 });
 
-test("compactTo keeps what connected followers have not got, and what follows a snapshot that is sent", () => {
-  expect(compactTo(log({ activeMatches: [99, 40] }), LIMITS)).toBe(40);
-  expect(compactTo(log({ activeMatches: [99], neededAfter: 30 }), LIMITS)).toBe(30);
-  expect(compactTo(log({ activeMatches: [98] }), LIMITS)).toBe(90);
+test("compactTo keeps what followers and other readers need", () => {
+  expect(compactTo(log({ neededAfter: 40 }), LIMITS)).toBe(40);
+  expect(compactTo(log({ neededAfter: 98 }), LIMITS)).toBe(90);
 });
 
 test("compactTo drops nothing that the database does not hold durably", () => {
@@ -38,8 +36,8 @@ test("compactTo is bounded in bytes: little for those who may come back, more fo
   const large = { bytes: 5000, bytesOf: () => 50 };
   // Two entries of 50 bytes reach `bytesKept`.
   expect(compactTo(log(large), LIMITS)).toBe(98);
-  expect(compactTo(log({ ...large, activeMatches: [20] }), LIMITS)).toBe(94);
-  expect(compactTo(log({ ...large, activeMatches: [96] }), LIMITS)).toBe(96);
+  expect(compactTo(log({ ...large, neededAfter: 20 }), LIMITS)).toBe(94);
+  expect(compactTo(log({ ...large, neededAfter: 96 }), LIMITS)).toBe(96);
 });
 
 test("compactTo stays between what is gone and what may go, and keeps what fits", () => {
@@ -49,17 +47,15 @@ test("compactTo stays between what is gone and what may go, and keeps what fits"
       first: fc.integer({ min: 1, max: 50 }),
       unapplied: fc.nat(10),
       volatile: fc.nat(10),
-      matches: fc.array(fc.nat(120), { maxLength: 3 }),
       snapshot: fc.oneof(fc.constant(Number.POSITIVE_INFINITY), fc.nat(120)),
     })
-    .map(({ sizes, first, unapplied, volatile, matches, snapshot }) => {
+    .map(({ sizes, first, unapplied, volatile, snapshot }) => {
       const last = first + sizes.length - 1;
       const appliedIndex = Math.max(first - 1, last - unapplied);
       return log({
         firstIndex: first,
         appliedIndex,
         durableIndex: Math.max(first - 1, appliedIndex - volatile),
-        activeMatches: matches,
         neededAfter: snapshot,
         bytes: sizes.reduce((sum, each) => sum + each, 0),
         bytesOf: (index) => sizes[index - first]!,
@@ -74,7 +70,7 @@ test("compactTo stays between what is gone and what may go, and keeps what fits"
       let kept = each.bytes;
       for (let at = each.firstIndex; at <= index; at++) kept -= each.bytesOf(at);
       if (index < ceiling) expect(kept).toBeLessThanOrEqual(LIMITS.bytesMax);
-      const needed = Math.min(each.neededAfter, ...each.activeMatches);
+      const needed = each.neededAfter;
       // Entries that are still needed are dropped only because of their size.
       const free = Math.min(ceiling, needed, each.appliedIndex - LIMITS.entriesKept);
       if (index > Math.max(free, each.firstIndex - 1)) {

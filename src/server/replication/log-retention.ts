@@ -4,7 +4,7 @@
  * of its database.
  *
  *   always kept     the last `entriesKept` entries, for members that come back after a short absence
- *   kept if needed  entries that a connected follower lacks, and those that a reader of the log needs
+ *   kept if needed  entries that a follower or another reader of the log needs
  *   never kept      more than `bytesMax` in total, or than `bytesKept` if no follower needs the oldest entries
  */
 
@@ -26,18 +26,23 @@ export const LOG_RETENTION: LogRetentionLimits = {
  */
 export const LOADED_CATCHUP_ENTRIES = 32;
 
+const UNLOADED_BYTES_MIN = 512 * 1024 * 1024;
+
+/**
+ * Returns the maximum size of the entries that are kept on disk for followers. If a link outruns the writes, less than
+ * the database's size is written during a transfer. As much again is allowed for the time of the installation.
+ */
+export function unloadedBytesMax(databaseBytes: number): number {
+  return Math.max(UNLOADED_BYTES_MIN, 2 * databaseBytes);
+}
+
 export interface LogInMemory {
   /** Oldest entry in memory. */
   readonly firstIndex: number;
   readonly appliedIndex: number;
   /** Last entry that the database holds durably. A snapshot can replace entries up to here. */
   readonly durableIndex: number;
-  /** Last matching index of each connected follower. Empty if this member does not lead. */
-  readonly activeMatches: readonly number[];
-  /**
-   * Last index that no reader of the log needs, such as that of a snapshot that is being sent.
-   * Infinity if there is no reader.
-   */
+  /** Last index that no follower or other reader of the log needs. Infinity if there is none. */
   readonly neededAfter: number;
   /** Size of all entries in memory. */
   readonly bytes: number;
@@ -47,16 +52,15 @@ export interface LogInMemory {
 
 /** Returns the last index to drop, or `firstIndex - 1` to drop nothing. */
 export function compactTo(log: LogInMemory, limits: LogRetentionLimits = LOG_RETENTION): number {
-  const { firstIndex, appliedIndex, durableIndex, activeMatches, neededAfter } = log;
+  const { firstIndex, appliedIndex, durableIndex, neededAfter } = log;
   // Only entries that a snapshot can replace may be dropped.
   const ceiling = Math.min(appliedIndex, durableIndex);
   const unneeded = Math.min(ceiling, appliedIndex - limits.entriesKept);
-  const needed = Math.min(neededAfter, ...activeMatches);
-  let index = Math.max(Math.min(unneeded, needed), firstIndex - 1);
+  let index = Math.max(Math.min(unneeded, neededAfter), firstIndex - 1);
   let bytes = log.bytes;
   for (let at = firstIndex; at <= index; at++) bytes -= log.bytesOf(at);
   for (; index < ceiling; index++) {
-    const bytesLimit = index >= needed ? limits.bytesMax : limits.bytesKept;
+    const bytesLimit = index >= neededAfter ? limits.bytesMax : limits.bytesKept;
     if (bytes <= bytesLimit) break;
     bytes -= log.bytesOf(index + 1);
   }

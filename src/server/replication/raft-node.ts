@@ -9,7 +9,7 @@ import { type Entry, RaftMember, type RaftOptions } from "../../raft/index.ts";
 import { hexId } from "../../state/cluster/index.ts";
 import type { Bootstrapped } from "../start/bootstrap.ts";
 import { ElectionLog } from "./election-log.ts";
-import { compactTo, type LogRetentionLimits } from "./log-retention.ts";
+import { compactTo, type LogRetentionLimits, unloadedBytesMax } from "./log-retention.ts";
 import type { Leadership, NodeView } from "./node-view.ts";
 import { StoredLog } from "./stored-log.ts";
 
@@ -154,28 +154,12 @@ export class RaftNode implements NodeView {
       // them are applied.
       appliedIndex: raft.status().applied,
       durableIndex: durable.index,
-      activeMatches: this.#activeMatches(),
       neededAfter,
       bytes: storage.bytes,
       bytesOf: (index: number) => storage.bytesOf(index),
     };
-    const firstNeededAfter = Math.min(neededAfter, ...log.activeMatches);
-    storage.dropFromMemory(compactTo(log, limits), firstNeededAfter, wantedAfter);
-  }
-
-  /**
-   * Returns the last matching index of each follower that is being sent entries. Followers that
-   * need a snapshot, or were never heard of, are left out.
-   */
-  #activeMatches(): number[] {
-    const first = this.storage.firstIndex();
-    return this.raft
-      .status()
-      .progress.filter(({ member, state, recentlyActive, match }) => {
-        const isFed = state === "replicate" || (state === "probe" && recentlyActive);
-        return member !== this.memberId && isFed && match >= first - 1;
-      })
-      .map(({ match }) => match);
+    const bytesMax = unloadedBytesMax(this.#database.sizeBytes());
+    storage.dropFromMemory(compactTo(log, limits), neededAfter, wantedAfter, bytesMax);
   }
 
   /** Notifies the listeners if leadership has changed since the last call. */

@@ -13,8 +13,6 @@ import type { Bootstrapped } from "../start/bootstrap.ts";
 
 /** Maximum number of positions that are read in turns, such as by the state machine and followers. */
 const CURSORS_MAX = 8;
-/** Maximum size of the entries that are kept on disk for followers. */
-const UNLOADED_BYTES_MAX = 512 * 1024 * 1024;
 
 interface Cursor {
   readonly reader: LogReader;
@@ -113,10 +111,15 @@ export class StoredLog extends MemoryLog {
 
   /**
    * Drops the entries up to `index` from memory; the snapshot must cover them. Those after
-   * `neededAfter` stay available on disk, within a limit. So do those after `wantedAfter`, but
+   * `neededAfter` stay available on disk, up to `bytesMax`. So do those after `wantedAfter`, but
    * the files are not kept for their sake.
    */
-  dropFromMemory(index: number, neededAfter: number, wantedAfter: number = neededAfter): void {
+  dropFromMemory(
+    index: number,
+    neededAfter: number,
+    wantedAfter: number = neededAfter,
+    bytesMax: number = Number.POSITIVE_INFINITY,
+  ): void {
     this.#neededAfter = neededAfter;
     const keptAfter =
       this.loading === null ? Number.POSITIVE_INFINITY : Math.min(neededAfter, wantedAfter);
@@ -129,7 +132,7 @@ export class StoredLog extends MemoryLog {
     let bytes = 0;
     const excess = this.#groups.findLast((group) => {
       bytes += group.bytes;
-      return bytes > UNLOADED_BYTES_MAX;
+      return bytes > bytesMax;
     });
     this.#release(Math.max(keptAfter, excess?.index ?? 0));
   }

@@ -23,6 +23,7 @@ class Bench {
   readonly clock = new SimClock();
   readonly sending: Sending[] = [];
   readonly reports: string[] = [];
+  readonly indexes = new Map();
   readonly sender = new SnapshotSender({
     database: this.database,
     commit: (done) => this.database.commit(done),
@@ -30,6 +31,7 @@ class Bench {
       sendSnapshot: (message, source, done) => this.sending.push({ message, source, done }),
     },
     clock: this.clock,
+    reportIndex: (member, index) => this.indexes.set(member, index),
     report: (member, arrived) => this.reports.push(`${member} ${arrived}`),
   });
 
@@ -104,23 +106,28 @@ test("SnapshotSender reports a failure after a pause, and can be asked again", (
   expect([fixture.reports, fixture.sending.length]).toEqual([[], 1]);
   fixture.clock.advance(500);
   expect(fixture.reports).toEqual(["2 false"]);
-  expect(fixture.sender.neededAfter()).toBe(Number.POSITIVE_INFINITY);
   fixture.ask(2n);
   expect(fixture.sending.length).toBe(2);
 });
 
-test("SnapshotSender names what the log must keep, until the follower had time to begin with it", () => {
+test("SnapshotSender backs off until a transfer succeeds, and keeps no log meanwhile", () => {
   const fixture = new Bench();
+  const { sender, sending, indexes, reports, clock } = fixture;
   fixture.applied(5, 1);
+  for (const [at, delayMs] of [500, 1000, 2000].entries()) {
+    fixture.ask(2n);
+    expect(indexes.get(2n)).toBe(5);
+    sending[at].done(false);
+    clock.advance(delayMs - 1);
+    expect([indexes.get(2n), reports.length]).toEqual([0, at]);
+    clock.advance(1);
+  }
   fixture.ask(2n);
-  fixture.applied(8, 1);
-  fixture.ask(3n);
-  expect(fixture.sender.neededAfter()).toBe(5);
-  fixture.sending[0]!.done(true);
-  fixture.clock.advance(29_000);
-  expect(fixture.sender.neededAfter()).toBe(5);
-  fixture.clock.advance(1000);
-  expect(fixture.sender.neededAfter()).toBe(8);
+  const { length } = readAll(sending[3].source);
+  expect(sender.sample()).toMatchObject([{ sentBytes: length, totalBytes: length, failures: 3 }]);
+  sending[3].done(true);
+  fixture.ask(2n);
+  expect(sender.sample()).toMatchObject([{ memberId: 2n, sentBytes: 0, failures: 0 }]);
 });
 
 test("SnapshotSender lets go of the database when the member stops", () => {

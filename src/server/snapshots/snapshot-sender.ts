@@ -5,8 +5,10 @@
  *
  * At most RUNNING_MAX transfers run at a time; others wait, one for each member. Each holds one
  * committed state, whose pages are not reused meanwhile. Every request of raft gets exactly one
- * report. A failure is reported after a pause, because raft then asks again at once.
+ * report. A failure is reported after a backoff, because raft then asks again at once.
  */
+import type { SnapshotTransferSample } from "../../api/index.ts";
+import { backoffDelayMs } from "../../base/backoff-delay.ts";
 import { once } from "../../base/once.ts";
 import { type Database, type DatabaseSnapshot, isCorruption } from "../../database/index.ts";
 import { type Clock, DiskError, type Timer } from "../../io/index.ts";
@@ -14,11 +16,8 @@ import type { PeerTransport, SnapshotMessage, SnapshotSource } from "../../peer/
 import { snapshotMetadataOf } from "./snapshot-metadata.ts";
 
 const RUNNING_MAX = 2;
-const RETRY_MS = 500;
-/**
- * How long the log after a sent snapshot is kept until the follower starts to read it, as in etcd.
- */
-const KEPT_AFTER_MS = 30_000;
+const RETRY_MS_MIN = 500;
+const RETRY_MS_MAX = 8000;
 
 export interface SnapshotSenderParts {
   readonly database: Database;
@@ -26,15 +25,16 @@ export interface SnapshotSenderParts {
   readonly commit: (done: () => void) => void;
   readonly transport: Pick<PeerTransport, "sendSnapshot">;
   readonly clock: Clock;
+  /** Reports to raft the index of the state that a member is being sent, or 0 after a failure. */
+  readonly reportIndex: (member: bigint, index: number) => void;
   /** Reports to raft whether a member received its snapshot. */
   readonly report: (member: bigint, arrived: boolean) => void;
 }
 
 interface Transfer {
   readonly message: SnapshotMessage;
-  /** Index of the snapshot; 0 while the transfer waits. */
-  index: number;
-  state: "waiting" | "running" | "pausing" | "sent";
+  readonly requestedMs: number;
+  state: "waiting" | "running" | "pausing";
   source: Source | null;
   timer: Timer | null;
 }
@@ -43,6 +43,8 @@ export class SnapshotSender {
   readonly #parts: SnapshotSenderParts;
   /** Transfers by member. */
   readonly #transfers = new Map<bigint, Transfer>();
+  /** Number of consecutive failed transfers by member. */
+  readonly #failures = new Map<bigint, number>();
   #running = 0;
   #stopped = false;
 
@@ -52,26 +54,23 @@ export class SnapshotSender {
 
   send(message: SnapshotMessage): void {
     if (this.#stopped) return;
-    const earlier = this.#transfers.get(message.to);
     // Raft has forgotten its earlier request, because this member lost leadership and won it again.
     // The end of the running transfer answers both.
-    if (earlier !== undefined && earlier.state !== "sent") return;
-    earlier?.timer?.cancel();
+    if (this.#transfers.has(message.to)) return;
+    const requestedMs = this.#parts.clock.monotonicMs();
     const state = "waiting";
-    this.#transfers.set(message.to, { message, index: 0, state, source: null, timer: null });
+    this.#transfers.set(message.to, { message, requestedMs, state, source: null, timer: null });
     this.#startNext();
   }
 
-  /**
-   * Returns the lowest index of the snapshots being sent or sent recently, whose followers need the
-   * entries after it. Infinity if there is none.
-   */
-  neededAfter(): number {
-    let lowest = Number.POSITIVE_INFINITY;
-    for (const { index } of this.#transfers.values()) {
-      if (index > 0) lowest = Math.min(lowest, index);
-    }
-    return lowest;
+  sample(): SnapshotTransferSample[] {
+    return Array.from(this.#transfers, ([memberId, { source, requestedMs }]) => ({
+      memberId,
+      sentBytes: source?.sentBytes ?? 0,
+      totalBytes: source?.sizeBytes ?? 0,
+      seconds: (this.#parts.clock.monotonicMs() - requestedMs) / 1000,
+      failures: this.#failures.get(memberId) ?? 0,
+    }));
   }
 
   /** Releases the database before it is closed. */
@@ -96,11 +95,11 @@ export class SnapshotSender {
 
   #open(transfer: Transfer): void {
     if (this.#stopped) return;
-    const { database, transport } = this.#parts;
+    const { database, transport, reportIndex } = this.#parts;
     const { message } = transfer;
     const snapshot = database.openSnapshot();
     const metadata = snapshotMetadataOf(snapshot);
-    transfer.index = metadata.index;
+    reportIndex(message.to, metadata.index);
     const source = new Source(snapshot);
     transfer.source = source;
     const ended = once((arrived: boolean) => {
@@ -113,14 +112,22 @@ export class SnapshotSender {
   #ended(transfer: Transfer, arrived: boolean): void {
     this.#running--;
     if (this.#stopped) return;
-    const { clock, report } = this.#parts;
+    const { clock, report, reportIndex } = this.#parts;
     const { to } = transfer.message;
-    transfer.state = arrived ? "sent" : "pausing";
-    transfer.timer = clock.setTimer(arrived ? KEPT_AFTER_MS : RETRY_MS, () => {
+    const finish = (): void => {
       this.#transfers.delete(to);
-      if (!arrived) report(to, false);
-    });
-    if (arrived) report(to, true);
+      report(to, arrived);
+    };
+    if (arrived) {
+      this.#failures.delete(to);
+      finish();
+    } else {
+      const failures = this.#failures.get(to) ?? 0;
+      this.#failures.set(to, failures + 1);
+      reportIndex(to, 0);
+      transfer.state = "pausing";
+      transfer.timer = clock.setTimer(backoffDelayMs(failures, RETRY_MS_MIN, RETRY_MS_MAX), finish);
+    }
     this.#startNext();
   }
 }
@@ -128,6 +135,7 @@ export class SnapshotSender {
 /** Reads the database file as of one transaction, in any order. */
 class Source implements SnapshotSource {
   readonly sizeBytes: number;
+  sentBytes = 0;
   readonly #snapshot: DatabaseSnapshot;
   #isOpen = true;
 
@@ -138,7 +146,9 @@ class Source implements SnapshotSource {
 
   read(offset: number, buffer: Uint8Array): number {
     try {
-      return this.#snapshot.readAt(offset, buffer);
+      const bytes = this.#snapshot.readAt(offset, buffer);
+      this.sentBytes = offset + bytes;
+      return bytes;
     } catch (error) {
       // The transport ends a transfer whose source fails with a DiskError.
       throw isCorruption(error) ? new DiskError("read", error.path, "", error.reason) : error;

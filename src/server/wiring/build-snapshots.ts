@@ -32,13 +32,14 @@ export function buildSnapshots(
     transport,
     clock,
     commit: (done) => committer.commit(done),
+    reportIndex: (member, index) => raft.reportSnapshotIndex(member, index),
     report: (member, arrived) => {
       raft.reportSnapshot(member, arrived);
       wake();
     },
   });
   parts.add(snapshotSender);
-  const logReaders: LogReader[] = [snapshotSender];
+  const logReaders: LogReader[] = [raft];
   const snapshotReceiver = new SnapshotReceiver({
     files: receivedSnapshots,
     wal,

@@ -34,6 +34,7 @@ export function sampleOf(options: MemberOptions, parts: BuiltParts): MemberSampl
     slowApplyTotal: parts.applyObserver.slowCount,
     heartbeatSendFailuresTotal: parts.loop.lateHeartbeats,
     snapshotAppliesInProgress: parts.loop.installing,
+    snapshotTransfers: parts.snapshotSender.sample(),
     diskStallsTotal: parts.diskWatch.stalls,
     diskStalledSeconds: parts.loop.diskStalledMs() / 1000,
     diskFreeBytes: leastFreeBytes(options.disk, [snapshotDirectory, walDirectory]),

@@ -128,6 +128,7 @@ export class StateFixture {
           done(true);
         },
       },
+      reportIndex: () => {},
       report: NOTHING,
     });
     const configuration = { voters: [], learners: [] };
