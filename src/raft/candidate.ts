@@ -2,7 +2,7 @@
  * Rules of a candidate: it waits for votes, follows the leader of its term if there is one (thesis
  * 3.4), and asks again when it does not win in time.
  */
-import { askForPreVotes, campaignIfAllowed, countVote } from "./election.ts";
+import { askForPreVotes, campaignAfterTimeout, countVote } from "./election.ts";
 import { meetRival, tickFailover } from "./failover.ts";
 import { stepFollower } from "./follower.ts";
 import type { Message } from "./message.ts";
@@ -30,6 +30,10 @@ export function stepCandidate(core: RaftCore, role: Candidate, message: Message)
     }
     case "vote-response":
       if (role.kind === "candidate") countVote(core, role, message.from, message.granted);
+      else if (role.election !== null && message.granted) {
+        core.role = role.election;
+        countVote(core, role.election, message.from, true);
+      }
       return;
     case "propose":
       for (const proposal of message.proposals) core.strand(proposal);
@@ -56,6 +60,5 @@ export function tickCandidate(core: RaftCore, role: Candidate): void {
     return;
   }
   core.failoverVoters = null;
-  core.electionElapsedTicks = 0;
-  campaignIfAllowed(core, core.options.preVote ? "pre-election" : "election");
+  campaignAfterTimeout(core);
 }

@@ -28,6 +28,28 @@ export function campaignIfAllowed(core: RaftCore, kind: CampaignKind): Refusal |
   return null;
 }
 
+/** Starts a campaign after a timeout. An election that is only slow must not be overtaken, so it takes a pre-vote. */
+export function campaignAfterTimeout(core: RaftCore): void {
+  core.electionElapsedTicks = 0;
+  const needsPreVote = core.options.preVote || core.slowTerm === core.term;
+  campaignIfAllowed(core, needsPreVote ? "pre-election" : "election");
+}
+
+/**
+ * Replaces the tick of a member without a leader while its term or vote is being synced, so that the
+ * election timeout leaves out that time. A candidate announces its term, because the others would
+ * become candidates too before they get its request. They then wait for their own disks.
+ */
+export function tickPendingVote(core: RaftCore): void {
+  const { id: from, term } = core;
+  if (core.slowTerm === term) return;
+  core.slowTerm = term;
+  if (core.role.kind !== "candidate") return;
+  for (const to of core.configuration.voters) {
+    if (to !== from) core.send({ kind: "term-notice", from, to, term });
+  }
+}
+
 function campaign(core: RaftCore, kind: CampaignKind): void {
   if (kind === "pre-election") {
     const role = core.becomePreCandidate();

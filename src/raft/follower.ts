@@ -4,7 +4,7 @@
  * before these rules handle a leader's message.
  */
 import { canonical } from "./conf-change.ts";
-import { campaignIfAllowed } from "./election.ts";
+import { campaignAfterTimeout, campaignIfAllowed } from "./election.ts";
 import { campaignInFailover } from "./failover.ts";
 import { ForkedHistory } from "./forked-history.ts";
 import type { Append, Heartbeat, InstallSnapshot, Message } from "./message.ts";
@@ -53,8 +53,7 @@ export function tickFollower(core: RaftCore): void {
     return;
   }
   if (core.electionElapsedTicks < core.electionPatienceTicks || !core.isPromotable()) return;
-  core.electionElapsedTicks = 0;
-  campaignIfAllowed(core, core.options.preVote ? "pre-election" : "election");
+  campaignAfterTimeout(core);
 }
 
 /**

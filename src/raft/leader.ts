@@ -1,13 +1,14 @@
 /**
  * Rules of a leader: it takes proposals, replicates them (replication.ts) and confirms reads
  * (read-index.ts). It resigns if it hears no majority for an election timeout (thesis 6.2), or if
- * its own disk does not finish a write for as long.
+ * its own disk does not finish a write for as long while the others are faster (disk-comparison.ts).
  *
  * Invariants: there is one Progress for each member of the configuration, and nothing is left of an
  * earlier term.
  */
 import { assert } from "../base/assert.ts";
 import { isVoter } from "./conf-change.ts";
+import { tickDiskComparison } from "./disk-comparison.ts";
 import { ENTRY_COMMAND, ENTRY_MEMBERSHIP, NO_DATA } from "./entry.ts";
 import type { Message } from "./message.ts";
 import type { RaftCore } from "./raft-core.ts";
@@ -96,7 +97,7 @@ function followerAnswered(core: RaftCore, leader: Leader, message: FollowerAnswe
 
 export function tickLeader(core: RaftCore, leader: Leader): void {
   const { options } = core;
-  if (core.isDiskStalled() && !core.isSoleVoter()) {
+  if (!core.isSoleVoter() && tickDiskComparison(core, leader)) {
     core.becomeFollower(core.term, 0n);
     return;
   }
@@ -108,8 +109,8 @@ export function tickLeader(core: RaftCore, leader: Leader): void {
       return;
     }
     // A transfer that takes longer than an election is given up, and proposals are accepted again
-    // (thesis 3.10).
-    leader.transferTarget = 0n;
+    // (thesis 3.10). The target is not expected to have synced the log before the leader has.
+    if (core.persisting.isEmpty()) leader.transferTarget = 0n;
   }
   leader.heartbeatElapsedTicks++;
   if (leader.heartbeatElapsedTicks >= options.heartbeatTicks) {

@@ -116,7 +116,7 @@ export interface InstallSnapshot extends Header {
 
 /**
  * Tells a leader of an older term that there is a newer one. Without it, a member that went to a
- * newer term alone would stay cut off.
+ * newer term alone would stay cut off. A candidate with a slow disk also announces its term with it.
  */
 export interface TermNotice extends Header {
   readonly kind: "term-notice";

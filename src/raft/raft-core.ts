@@ -43,6 +43,10 @@ export class RaftCore {
   electionElapsedTicks = 0;
   /** Timeout of this election: one to two election timeouts. */
   electionPatienceTicks = 0;
+  /** Sequence of the Ready that is making the current term and vote durable, or 0. */
+  pendingVoteSequence = 0;
+  /** Latest term in which this member had to wait for its disk during an election, or -1. */
+  slowTerm = -1;
   /** Tick at which any leader was last heard. Only lease reads need it. */
   leaderHeardTick = 0;
   /** Voters that are expected to take part in a fast failover, or null if none is under way. */
@@ -129,7 +133,9 @@ export class RaftCore {
   becomePreCandidate(): Candidate {
     assert(this.role.kind !== "leader", "a leader does not ask for pre-votes");
     this.forwardedReads.abandon(this.abortedReads);
-    const role: Candidate = { kind: "pre-candidate", votes: new Map() };
+    const earlier = this.role.kind === "follower" ? null : this.role;
+    const election = earlier?.kind === "pre-candidate" ? earlier.election : earlier;
+    const role: Candidate = { kind: "pre-candidate", votes: new Map(), election };
     this.role = role;
     this.leader = 0n;
     this.#restartTimeout();
@@ -139,7 +145,7 @@ export class RaftCore {
   becomeCandidate(): Candidate {
     assert(this.role.kind !== "leader", "a leader does not campaign");
     this.forwardedReads.abandon(this.abortedReads);
-    const role: Candidate = { kind: "candidate", votes: new Map() };
+    const role: Candidate = { kind: "candidate", votes: new Map(), election: null };
     this.role = role;
     this.term++;
     this.vote = this.id;
@@ -185,8 +191,8 @@ export class RaftCore {
   }
 
   /**
-   * Returns whether the disk has not finished a write for an election timeout. Then nobody should
-   * depend on this member.
+   * Returns whether the disk has not finished a write for an election timeout. Such a member does
+   * not campaign. Without a leader no further entries arrive, so even a slow disk soon catches up.
    */
   isDiskStalled(): boolean {
     return this.persisting.ageTicks(this.ticks) >= this.options.electionTimeoutTicks;
@@ -329,6 +335,8 @@ export class RaftCore {
     const granted = mayVote && this.log.isUpToDate(message.lastIndex, message.lastTerm);
     const header = { from: this.id, to: message.from, ...this.commitMark() };
     if (isPreVote) {
+      // The current election is still waiting for this disk, and the next one would be no faster.
+      if (granted && this.pendingVoteSequence > 0) return;
       const term = granted ? message.term : this.term;
       this.send({ kind: "pre-vote-response", ...header, term, granted });
     } else if (granted) {

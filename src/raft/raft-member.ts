@@ -277,6 +277,7 @@ export class RaftMember {
   persisted(sequence: number): void {
     if (sequence > this.#sequence) assert(false, `Ready ${sequence} cannot be persisted yet`);
     const core = this.#core;
+    if (sequence >= core.pendingVoteSequence) core.pendingVoteSequence = 0;
     for (;;) {
       const report = core.persisting.take(sequence);
       if (report === null) break;
@@ -419,7 +420,9 @@ export class RaftMember {
     // The commit of a membership change must not be forgotten (raft-log.ts).
     const isMembershipCommit =
       log.commit > this.#syncedCommit && log.mayCommitMembershipAfter(this.#syncedCommit);
-    const mustSync = term !== before.term || vote !== before.vote || isMembershipCommit;
+    const isNewVote = term !== before.term || vote !== before.vote;
+    if (isNewVote) this.#core.pendingVoteSequence = this.#sequence + 1;
+    const mustSync = isNewVote || isMembershipCommit;
     if (!mustSync && log.commit === before.commit) return null;
     this.#hardState = { term, vote, commit: log.commit };
     return { value: this.#hardState, mustSync };

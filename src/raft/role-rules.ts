@@ -1,5 +1,6 @@
 /** Passes messages and ticks to the rules of the member's role. */
 import { stepCandidate, tickCandidate } from "./candidate.ts";
+import { tickPendingVote } from "./election.ts";
 import { stepFollower, tickFollower } from "./follower.ts";
 import { stepLeader, tickLeader } from "./leader.ts";
 import type { Message } from "./message.ts";
@@ -21,6 +22,10 @@ export function stepRole(core: RaftCore, message: Message): void {
 }
 
 export function tickRole(core: RaftCore): void {
+  if (core.leader === 0n && core.pendingVoteSequence > 0) {
+    tickPendingVote(core);
+    return;
+  }
   switch (core.role.kind) {
     case "follower":
       tickFollower(core);

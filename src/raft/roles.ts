@@ -10,6 +10,20 @@ export interface Candidate {
   readonly kind: "pre-candidate" | "candidate";
   /** First answer of each member. */
   readonly votes: Map<bigint, boolean>;
+  /** A pre-candidate's election of the current term. It has timed out, but votes from slow disks may still win it. */
+  readonly election: Candidate | null;
+}
+
+/** How fast a quorum of the other voters acknowledges entries (disk-comparison.ts). */
+interface QuorumLatency {
+  /** Entry whose acknowledgment was measured last. */
+  index: number;
+  /** Ticks for which that entry has been waiting, or 0 once it is acknowledged. */
+  waitingTicks: number;
+  /** Longest recent wait. */
+  latencyTicks: number;
+  /** Latest entry that was appended only to be measured. */
+  probeIndex: number;
 }
 
 export class Leader {
@@ -18,6 +32,7 @@ export class Leader {
   /** The rows of `progress` without the leader's own. Iterating over the map would allocate in every turn. */
   followers: readonly { readonly member: bigint; readonly progress: Progress }[] = [];
   readonly reads = new LeaderReads();
+  readonly others: QuorumLatency = { index: 0, waitingTicks: 0, latencyTicks: 0, probeIndex: 0 };
   /**
    * Index of the term's first entry. Reads and membership changes wait for its commit (thesis 6.4,
    * 4.1).

@@ -1,7 +1,6 @@
 /**
- * Warns when a sync of the write-ahead log hangs. A leader whose sync does not finish within an
- * election timeout steps down and does not campaign until the disk answers again. The warning tells
- * operators why.
+ * Warns when a sync of the write-ahead log hangs. The warning tells operators why the member is slow,
+ * and why it may have stepped down (raft/disk-comparison.ts).
  */
 import type { Logger } from "../../io/index.ts";
 
@@ -29,7 +28,7 @@ export class DiskWatch {
       this.stalls++;
       this.#logger.warn(
         "a WAL sync has been stalled for an election timeout; this " +
-          "member will not lead or campaign until the disk recovers",
+          "member will not campaign until the disk recovers, and steps down if the others are faster",
         { "stalled-ms": Math.round(stalledMs) },
       );
     } else this.#logger.info("the WAL disk has recovered; syncs are completing again");
