@@ -6,6 +6,8 @@ import type { SimProcess } from "./sim-process.ts";
 export class SimDisk extends FaultDisk {
   /** Syncs take up to so long. */
   syncMsMax = 4;
+  /** Mean time that each sync takes in addition. */
+  slowSyncMs = 0;
   /** Capacity while no other program fills the disk. */
   sizeBytes = Number.POSITIVE_INFINITY;
   hasBeenFilled = false;
@@ -67,7 +69,8 @@ export class SimDisk extends FaultDisk {
   override startInBackground(complete: () => void): void {
     super.startInBackground(complete);
     const { world } = this.#process;
-    const tookMs = 0.1 + this.#random.next() * this.syncMsMax;
+    const draw = this.#random.next();
+    const tookMs = 0.1 + draw * this.syncMsMax + (0.9 + 0.2 * draw) * this.slowSyncMs;
     // One after the other: `step` completes the oldest.
     this.#lastEndMs = Math.max(world.nowMs + tookMs, this.#stalledUntilMs, this.#lastEndMs);
     world.post(this.#process, this.#lastEndMs - world.nowMs, "disk", () => this.step());

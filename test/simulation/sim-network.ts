@@ -1,11 +1,13 @@
 /**
- * The network between members: per directed link a delay, loss, repetition and reordering, slowness, cuts
+ * The network between members: per directed link a bandwidth, a delay, loss, repetition and reordering, slowness, cuts
  * of one direction or both. Harsher than the streams of the real transport, which lose only when a connection
  * breaks and never reorder: raft must not need more.
  */
 
 import type { SeededRandom } from "../../src/io/testing/seeded-random.ts";
+import { laneOf, messageBytes } from "../../src/peer/index.ts";
 import type { Message } from "../../src/raft/index.ts";
+import { LinkQueue } from "./link-queue.ts";
 import type { SimTransport } from "./sim-transport.ts";
 import type { SimWorld } from "./sim-world.ts";
 
@@ -34,6 +36,7 @@ interface Link {
   /** Number of outages that currently reset the link's connections and refuse new ones. */
   refusals: number;
   lastArrivalMs: number;
+  readonly queue: LinkQueue;
 }
 
 export class SimNetwork {
@@ -112,12 +115,17 @@ export class SimNetwork {
     for (const link of this.#links.values()) {
       link.isCut = false;
       link.quality = quality;
+      link.queue.setBandwidth(Number.POSITIVE_INFINITY);
     }
     this.#connectionsChanged();
   }
 
   degrade(from: string, to: string, quality: LinkQuality): void {
     this.#link(from, to).quality = quality;
+  }
+
+  queue(from: string, to: string): LinkQueue {
+    return this.#link(from, to).queue;
   }
 
   /** World time since when both directions have been open; NaN while they are not. */
@@ -139,6 +147,17 @@ export class SimNetwork {
 
   /** Messages of one turn to one member. */
   carry(from: SimTransport, to: SimTransport, messages: readonly Message[]): void {
+    const queue = this.queue(from.name, to.name);
+    if (queue.isInstant) {
+      this.#deliver(from, to, messages);
+      return;
+    }
+    for (const message of messages) {
+      queue.send(laneOf(message), messageBytes(message), () => this.#deliver(from, to, [message]));
+    }
+  }
+
+  #deliver(from: SimTransport, to: SimTransport, messages: readonly Message[]): void {
     const { counts, world } = this;
     counts.sent += messages.length;
     const link = this.#link(from.name, to.name);
@@ -167,7 +186,8 @@ export class SimNetwork {
     const key = `${from}>${to}`;
     let link = this.#links.get(key);
     if (link === undefined) {
-      link = { quality: this.quality, isCut: false, refusals: 0, lastArrivalMs: 0 };
+      const queue = new LinkQueue(this.world);
+      link = { quality: this.quality, isCut: false, refusals: 0, lastArrivalMs: 0, queue };
       this.#links.set(key, link);
     }
     return link;

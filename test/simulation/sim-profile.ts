@@ -7,7 +7,8 @@ import { SeededRandom } from "../../src/io/testing/seeded-random.ts";
 import { ELECTION_TIMEOUT_MS_MAX, type SettingsLimits } from "./random-settings.ts";
 import type { RequestMix } from "./request-maker.ts";
 import type { ArchiveSettings } from "./sim-archive.ts";
-import type { LinkQuality } from "./sim-network.ts";
+import { GOOD_LINK, type LinkQuality } from "./sim-network.ts";
+import { SLOW_FOCUSES, type SlowFocus } from "./slow/slowness.ts";
 
 /** How often each fault comes on average, in milliseconds; absent: never. */
 export type FaultPlan = Partial<Record<FaultKind, number>>;
@@ -114,6 +115,10 @@ const ARCHIVE_SHARE = 0.07;
 const FAILOVER = "failover";
 const FAILOVER_SHARE = 0.3;
 
+/** Runs whose only fault is lasting slowness, so that progress can be demanded all the time. */
+const SLOW = "slow";
+const SLOW_SHARE = 0.1;
+
 const OLD_PROPOSALS_SHARE = 0.2;
 const OLD_COMMANDS_SHARE = 0.12;
 /** Newest commands of 0.4.0 and 0.5.0. */
@@ -122,12 +127,38 @@ const OLD_COMMANDS = [31, 35];
 type Focus = (typeof FOCUSES)[number] | typeof LONG | typeof USERS;
 
 export function profileOf(seed: number, wanted?: string): Profile {
+  const slow = new SeededRandom(Math.imul(seed, 0x27d4eb2f) ^ 0x165667b1);
+  const isSlow = (slow.chance(SLOW_SHARE) && wanted === undefined) || wanted === SLOW;
+  const slowFocus = isSlow ? pick(slow, SLOW_FOCUSES) : wanted;
+  if (SLOW_FOCUSES.includes(slowFocus)) return slowProfile(seed, slowFocus);
   const random = new SeededRandom(Math.imul(seed, 0xc2b2ae35) ^ 0x27d4eb2f);
   const hasArchive = random.chance(ARCHIVE_SHARE) || wanted === ARCHIVE;
   const plain = plainProfile(seed, wanted === ARCHIVE || wanted === FAILOVER ? undefined : wanted);
   const profile = hasArchive ? withArchive(random, plain) : plain;
   const hasFailovers = random.chance(FAILOVER_SHARE) && profile.name !== "calm";
   return hasFailovers || wanted === FAILOVER ? withFailovers(random, profile) : profile;
+}
+
+function slowProfile(seed: number, focus: SlowFocus): Profile {
+  const calm = plainProfile(seed, "calm");
+  return {
+    ...calm,
+    name: focus,
+    size: Math.max(3, calm.size),
+    settings: {
+      electionTimeoutsMs: [600, 1000],
+      heartbeatIntervalsMs: [50, 100],
+      hasLeaseReads: calm.settings.hasLeaseReads,
+      hasShortLogs: true,
+      mayLoseHistory: false,
+      hasSmallQuotas: false,
+    },
+    hasOldProposals: false,
+    oldCommand: null,
+    quality: GOOD_LINK,
+    clients: 0,
+    faults: {},
+  };
 }
 
 function withFailovers(random: SeededRandom, profile: Profile): Profile {

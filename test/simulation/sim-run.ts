@@ -36,6 +36,7 @@ import { GOOD_STORE } from "./sim-store.ts";
 import { SimUser } from "./sim-user.ts";
 import { SimWatcher } from "./sim-watcher.ts";
 import { SimWorld } from "./sim-world.ts";
+import { SLOW_FOCUSES, Slowness } from "./slow/slowness.ts";
 import { SpaceCheck } from "./space-check.ts";
 import { rowsFingerprint, stateFingerprint } from "./state-fingerprint.ts";
 import { callMember, responseOf } from "./wire.ts";
@@ -175,10 +176,12 @@ class SimRun {
 
   #play(): void {
     this.#begin();
-    const { durationMs } = this.#profile;
+    const { name, durationMs } = this.#profile;
     const recorder = this.#recorder;
     const isBroken = () => recorder.violations.length > 0;
-    this.#world.runUntil(durationMs, isBroken);
+    const parts = { world: this.#world, cluster: this.#cluster, network: this.#network, recorder };
+    if (SLOW_FOCUSES.includes(name)) new Slowness(parts).run(name);
+    else this.#world.runUntil(durationMs, isBroken);
     if (!isBroken()) this.#settle();
     if (!isBroken()) this.#restartAll();
     if (!isBroken()) this.#judge();

@@ -2,6 +2,7 @@
 import type { Timer } from "../../src/io/index.ts";
 import {
   downGraceMs,
+  type Lane,
   type LeaseSettings,
   leaseObstacle,
   NEVER_MET,
@@ -163,6 +164,7 @@ export class SimTransport implements PeerTransport {
     body: Uint8Array,
     timeoutMs: number,
     done: (answer: PeerAnswer | null) => void,
+    lane: Lane = "urgent",
   ): void {
     const { network, process } = this;
     let isDone = false;
@@ -184,12 +186,15 @@ export class SimTransport implements PeerTransport {
     }
     if (delayMs === null) return;
     const copy = body.slice();
-    receiver.process.input(delayMs, () => {
-      receiver.events?.request(this.memberId, name, copy, (answer) => {
+    const respond = (answer: PeerAnswer) =>
+      network.queue(receiver.name, this.name).send(lane, answer.body.length, () => {
         const backMs = network.delayMs(receiver.name, this.name, random);
         if (backMs !== null) process.input(backMs, () => finish(answer));
       });
-    });
+    const arrive = () => receiver.events?.request(this.memberId, name, copy, respond);
+    network
+      .queue(this.name, receiver.name)
+      .send(lane, name.length + copy.length, () => receiver.process.input(delayMs, arrive));
   }
 
   activeSinceMs(member: bigint): number {

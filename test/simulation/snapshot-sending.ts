@@ -19,6 +19,8 @@ interface Attempt {
   isOpen: boolean;
   /** Counts up with everything that arrives. */
   progress: number;
+  /** True while a chunk is on the link or the receiver stores the snapshot. A real connection is not silent then. */
+  isBusy: boolean;
 }
 
 export class SnapshotSending {
@@ -57,7 +59,7 @@ export class SnapshotSending {
       return;
     }
     const to = this.#from.network.endpoint(this.#message.to);
-    const attempt = to && { to, sink: null, isOpen: true, progress: 0 };
+    const attempt = to && { to, sink: null, isOpen: true, progress: 0, isBusy: false };
     if (attempt === undefined || !this.#toReceiver(attempt, () => this.#begin(attempt))) {
       this.#from.process.setTimer(RETRY_MS * this.#attempts, () => this.#next());
       return;
@@ -87,6 +89,7 @@ export class SnapshotSending {
     const { sizeBytes } = this.#source;
     if (offset >= sizeBytes) {
       this.#toReceiver(attempt, () => {
+        attempt.isBusy = true;
         sink.finish((accepted) => {
           attempt.isOpen = false;
           if (accepted) attempt.to.onSnapshotTaken();
@@ -107,9 +110,15 @@ export class SnapshotSending {
       this.#end(false);
       return;
     }
-    this.#toReceiver(attempt, () => {
-      sink.write(chunk.subarray(0, bytes));
-      this.#toSender(attempt, () => this.#sendFrom(attempt, offset + bytes));
+    const { network, name } = this.#from;
+    attempt.isBusy = true;
+    network.queue(name, attempt.to.name).send("snapshot", bytes, () => {
+      attempt.isBusy = false;
+      attempt.progress++;
+      this.#toReceiver(attempt, () => {
+        sink.write(chunk.subarray(0, bytes));
+        this.#toSender(attempt, () => this.#sendFrom(attempt, offset + bytes));
+      });
     });
   }
 
@@ -141,7 +150,9 @@ export class SnapshotSending {
   #watch(attempt: Attempt, progress: number): void {
     this.#from.process.setTimer(LOOK_MS, () => {
       if (this.#isOver || !attempt.isOpen || !this.#from.isUp) return;
-      if (attempt.progress > progress) this.#watch(attempt, attempt.progress);
+      const { to, isBusy } = attempt;
+      const isAlive = isBusy && to.isUp && this.#from.network.isConnected(this.#from, to);
+      if (isAlive || attempt.progress > progress) this.#watch(attempt, attempt.progress);
       else {
         this.#note(attempt, "breaks");
         this.#close(attempt);
