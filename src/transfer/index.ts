@@ -27,13 +27,13 @@ export {
   affectedCount,
   applyTransfer,
   type Example,
+  leasesNote,
   OUTCOMES,
   type Outcome,
   type Plan,
   planTransfer,
   type Report,
   type Result,
-  sharedLeasesNote,
   type Transfer,
 } from "./transfer.ts";
-export { type UndeleteProgress, undelete } from "./undelete.ts";
+export { deletionOf, type UndeleteProgress, undelete } from "./undelete.ts";

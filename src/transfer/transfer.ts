@@ -2,7 +2,7 @@
 import { BatchWriter, type Write } from "./batch-writer.ts";
 import { compare, join, quote, startsWith } from "./bytes.ts";
 import { CountedSources } from "./counted-sources.ts";
-import { expiryChecker } from "./expiry.ts";
+import { expiryChecker, hasPassed } from "./expiry.ts";
 import { type ImportFile, readExport } from "./export-file.ts";
 import { Limits, peek, readKeys, scan } from "./reads.ts";
 import {
@@ -58,6 +58,9 @@ export interface Example {
   readonly to: Uint8Array;
 }
 
+/** What `dropLeases` removes from a key: a future deadline, a past one, or a lease without a known deadline. */
+type Dropped = "deadline" | "expired" | "lease";
+
 export interface Report {
   /** Number of keys with any outcome. */
   total: number;
@@ -67,6 +70,8 @@ export interface Report {
   leased: number;
   /** Number of keys that are attached to the lease of a key with another name, and so depend on its owner. */
   sharedLeases: number;
+  /** Numbers of keys that are written without the expiry that they had. */
+  readonly dropped: Record<Dropped, number>;
   /** Imported keys whose deadline the file does not record. They have the current deadline of their lease. */
   readonly unrecorded: { count: number; readonly examples: Example[] };
   readonly counts: Record<Outcome, number>;
@@ -108,6 +113,7 @@ interface Step extends Write {
   readonly from: Uint8Array;
   readonly outcome: Outcome;
   readonly isUnrecorded: boolean;
+  readonly dropped: Dropped | undefined;
 }
 
 /**
@@ -201,8 +207,23 @@ export function affectedCount({ transfer }: Plan, { counts }: Report): number {
   return counts.created + counts.overwritten + (transfer.kind === "move" ? counts.identical : 0);
 }
 
-/** Returns what the user must know about keys that stay attached to the leases of their sources, or "". */
-export function sharedLeasesNote({ sharedLeases: count }: Report): string {
+/** Returns what the user must know about keys that lose the leases of their sources or share them, or "". */
+export function leasesNote({ dropped, sharedLeases }: Report): string {
+  return droppedLeasesNote(dropped) || sharedLeasesNote(sharedLeases);
+}
+
+function droppedLeasesNote({ deadline, expired, lease }: Report["dropped"]): string {
+  const count = deadline + expired + lease;
+  if (count === 0) return "";
+  const parts = [
+    deadline > 0 && `${deadline} had a deadline`,
+    expired > 0 && `${expired} had already expired`,
+    lease > 0 && `${lease} had a lease`,
+  ];
+  return `${count === 1 ? "1 key" : `${count} keys`} will never expire: ${parts.filter(Boolean).join(", ")}`;
+}
+
+function sharedLeasesNote(count: number): string {
   if (count === 0) return "";
   const subject =
     count === 1
@@ -274,7 +295,9 @@ async function* stepsOf(pass: Pass, onCompacted: () => void): AsyncGenerator<Ste
       const keys = pass.expectsNoDestination ? [] : items.map(({ key }) => key);
       const destinations = await readKeys(store, limits, keys);
       const steps: Step[] = [];
-      for (const [i, item] of items.entries()) {
+      for (const [i, original] of items.entries()) {
+        const dropped = transfer.dropLeases ? droppedOf(store, original) : undefined;
+        const item = dropped ? { ...original, lease: undefined, expiry: undefined } : original;
         const { key, value, lease, expiry, from, sourceRevision } = item;
         // A key that was just read from the cluster has not expired.
         const isChecked = transfer.kind === "import" && lease !== undefined;
@@ -294,11 +317,17 @@ async function* stepsOf(pass: Pass, onCompacted: () => void): AsyncGenerator<Ste
           isPresent: outcome === "identical",
           isCopy: compare(key, from) !== 0,
           isUnrecorded: state === "unrecorded",
+          dropped,
         });
       }
       yield steps;
     }
   }
+}
+
+function droppedOf(store: Store, { lease, expiry }: KeyRecord): Dropped | undefined {
+  if (expiry !== undefined) return hasPassed(store, expiry) ? "expired" : "deadline";
+  return lease === undefined ? undefined : "lease";
 }
 
 function outcomeOf(
@@ -334,7 +363,7 @@ async function* itemsOf(
 }
 
 function itemOf(
-  { kind, to, dropLeases }: Transfer,
+  { kind, to }: Transfer,
   selection: Selection,
   { key: from, value, lease, expiry }: KeyRecord,
   sourceRevision: number,
@@ -346,7 +375,6 @@ function itemOf(
     const reason = `${quote(from)} would become ${quote(key)}, which is inside the source`;
     throw new TransferError(reason);
   }
-  if (dropLeases) return { key, value, from, sourceRevision };
   return { key, value, lease, expiry, from, sourceRevision };
 }
 
@@ -362,6 +390,7 @@ function emptyReport(): Report {
     bytes: 0,
     leased: 0,
     sharedLeases: 0,
+    dropped: { deadline: 0, expired: 0, lease: 0 },
     unrecorded: { count: 0, examples: [] },
     counts: byOutcome(() => 0),
     examples: byOutcome(() => []),
@@ -373,7 +402,7 @@ function record(
   item: Partial<Step> & KeyRecord & Pick<Step, "from">,
   outcome: Outcome,
 ): void {
-  const { key, value, lease, expiry, from, isCopy, isUnrecorded } = item;
+  const { key, value, lease, expiry, from, isCopy, isUnrecorded, dropped } = item;
   // The keys may be views of a whole response.
   const example = (): Example => ({ from: new Uint8Array(from), to: new Uint8Array(key) });
   report.total++;
@@ -383,6 +412,7 @@ function record(
   }
   if (!isWritten(outcome)) return;
   report.bytes += key.length + value.length;
+  if (dropped !== undefined) report.dropped[dropped]++;
   if (lease !== undefined) report.leased++;
   if (lease !== undefined && expiry === undefined && isCopy) report.sharedLeases++;
 }

@@ -82,3 +82,17 @@ test("all keys are restored although the first transaction compacts their revisi
   await undelete(store, writes(), {});
   expect(store.dump()).toEqual(pairs("old"));
 });
+
+test("a key whose earlier version expires before it is written can be deleted instead", async () => {
+  const store = new MemoryStore().put({ a: "bad", b: "bad", c: "bad" });
+  const [a, b, c] = await store.readKeys(["a", "b", "c"].map(latin1Bytes));
+  store.put({ c: "concurrent" });
+  const writes = [
+    { ...a, expected: a.revision, lease: "7", expiry: { deadlineMs: 0, ttlMs: 1 } },
+    { ...b, expected: b.revision, lease: "8" },
+    { ...c, expected: c.revision, lease: "9" },
+  ];
+  const result = await undelete(store, writes, { deletesExpired: true });
+  expect(result).toMatchObject({ written: 0, deleted: 2, conflicts: 1, expired: 0 });
+  expect(store.dump()).toEqual({ c: "concurrent" });
+});

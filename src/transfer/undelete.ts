@@ -26,12 +26,19 @@ type Writes = AsyncIterable<Write> | Iterable<Write>;
 
 export interface UndeleteOptions {
   readonly signal?: AbortSignal;
+  /** Whether an existing key is deleted, instead of skipped, if the version that should replace it has expired. */
+  readonly deletesExpired?: boolean;
   /** Stores all writes and then yields them. It is called only if they are too large to keep in memory. */
   readonly spool?: (writes: AsyncIterable<Write>) => AsyncIterable<Write>;
   /** Called once for each key. `count` is the number of keys with this outcome so far, including this one. */
   readonly onKey?: (key: Uint8Array, outcome: UndeleteOutcome, count: number) => void;
   /** Called after transactions were committed, and at the end, even after a failure. */
   readonly onProgress?: (progress: UndeleteProgress) => void;
+}
+
+/** Returns the write that deletes a key, provided that it still has this modification revision. */
+export function deletionOf(key: Uint8Array, expected: number): Write {
+  return { key, value: new Uint8Array(0), expected, isDeletion: true };
 }
 
 /**
@@ -41,10 +48,15 @@ export interface UndeleteOptions {
 export async function undelete(
   store: Store,
   writes: Writes,
-  { signal, spool, onKey, onProgress }: UndeleteOptions,
+  { signal, deletesExpired, spool, onKey, onProgress }: UndeleteOptions,
 ): Promise<UndeleteProgress> {
   const counts = { written: 0, deleted: 0, conflicts: 0, expired: 0 };
-  const report = ({ key, isDeletion }: Write, result: WriteOutcome): void => {
+  const deletions: Write[] = [];
+  const report = ({ key, expected, isDeletion }: Write, result: WriteOutcome): void => {
+    if (result === "gone" && deletesExpired && expected !== 0) {
+      deletions.push(deletionOf(key, expected));
+      return;
+    }
     const applied = isDeletion ? "deleted" : "written";
     const outcome = result === "written" ? applied : result === "gone" ? "expired" : "conflicts";
     counts[outcome]++;
@@ -65,9 +77,13 @@ export async function undelete(
       const { transactions } = writer;
       if (hasPassed(store, write.expiry)) report(write, "gone");
       else await writer.add([write], signal);
+      if (deletions.length > 0) await writer.add(deletions.splice(0), signal);
       if (writer.transactions > transactions) onProgress?.(progress());
     }
-    await writer.flush(signal);
+    do {
+      await writer.add(deletions.splice(0), signal);
+      await writer.flush(signal);
+    } while (deletions.length > 0);
     signal?.throwIfAborted();
     if (tooLarge.count === 0) return progress();
     const { count, names } = tooLarge;

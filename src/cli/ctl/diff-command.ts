@@ -1,14 +1,14 @@
 /** `diff`: shows which keys differ between two moments, and how. */
 import type { KeyValue } from "../../api/index.ts";
-import { equalBytes, type KeyRange } from "../../base/bytes.ts";
-import { badArguments, boolFlag, type Command, type FlagSet, stringFlag } from "../args/index.ts";
+import { equalBytes } from "../../base/bytes.ts";
+import { badArguments, boolFlag, type Command, stringFlag } from "../args/index.ts";
 import { jsonBytes, jsonObject, jsonString, keyText, messageJson } from "../output/index.ts";
-import { prefixRange, singleKey } from "../output/key-range.ts";
 import type { ControlContext } from "./context.ts";
 import { type Difference, differences, hasOtherDeadline } from "./past/compare-states.ts";
 import { deadlineText } from "./past/deadline-text.ts";
 import { ARCHIVE_FLAGS, MOMENT_HELP, momentOf } from "./past/moment.ts";
 import { PastState } from "./past/past-state.ts";
+import { hasKeys, noKeyText, rangeOf } from "./past/selection.ts";
 import { withSession } from "./session.ts";
 
 export const diffCommand: Command<ControlContext> = {
@@ -38,12 +38,14 @@ export const diffCommand: Command<ControlContext> = {
     await withSession(context, flags, async (session) => {
       const before = await PastState.open(session, flags, from!);
       const after = await PastState.open(session, flags, to!);
-      const { stdout } = context.io;
+      const { stdout, stderr } = context.io;
       try {
         const isShort = flags.flag("keys-only");
         if (format === "json") stdout.write('{"changes":[');
         let separator = "";
+        let isSame = true;
         for await (const each of differences(before, after, range, !isShort)) {
+          isSame = false;
           const text =
             format === "json"
               ? differenceJson(each, isShort)
@@ -54,6 +56,8 @@ export const diffCommand: Command<ControlContext> = {
           separator = format === "json" ? "," : isShort ? "" : "\n";
         }
         if (format === "json") stdout.write("]}\n");
+        if (isSame && !(await hasKeys(before, range)))
+          stderr.write(`${noKeyText(flags, "either revision")}\n`);
       } finally {
         await before.close();
         await after.close();
@@ -61,14 +65,6 @@ export const diffCommand: Command<ControlContext> = {
     });
   },
 };
-
-/** Reads the argument of commands that take a key or a prefix. */
-export function rangeOf(flags: FlagSet, command: string): KeyRange {
-  const { words } = flags;
-  if (words.length !== 1)
-    badArguments(`${command} requires exactly one key, or one prefix with --prefix`);
-  return flags.flag("prefix") ? prefixRange(words[0]!) : singleKey(words[0]!);
-}
 
 /** Letters of git. */
 const KINDS = { added: "A", modified: "M", deleted: "D" } as const;

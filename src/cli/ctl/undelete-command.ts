@@ -1,13 +1,13 @@
 /** `undelete`: writes keys again that were deleted since a moment. */
 
-import type { KeyRange } from "../../base/bytes.ts";
+import { copyBytes, type KeyRange } from "../../base/bytes.ts";
 import { badArguments, boolFlag, type Command, type FlagSet, stringFlag } from "../args/index.ts";
 import { jsonBytes, jsonList, jsonObject, keyText } from "../output/index.ts";
 import type { ControlContext } from "./context.ts";
-import { rangeOf } from "./diff-command.ts";
 import { ARCHIVE_FLAGS, MOMENT_HELP, momentOf, NOW } from "./past/moment.ts";
 import { PastState } from "./past/past-state.ts";
-import { lostKeys, type Skipped, writeAgain } from "./past/write-again.ts";
+import { hasKeys, noKeyText, rangeOf } from "./past/selection.ts";
+import { type KeyGroup, lostKeys, type States, writeAgain } from "./past/write-again.ts";
 import { type Session, withSession } from "./session.ts";
 import {
   keyCountText as keys,
@@ -37,7 +37,7 @@ export const undeleteCommand: Command<ControlContext> = {
     boolFlag("overwrite", "also restore the old values of keys that have been written since --at"),
     boolFlag(
       "exact",
-      "like --overwrite, but also delete the keys that have been created since --at",
+      "like --overwrite, but also delete keys that were created since --at, or whose earlier version has expired",
     ),
     boolFlag(
       "with-expired",
@@ -68,76 +68,125 @@ export const undeleteCommand: Command<ControlContext> = {
   },
 };
 
-interface States {
-  readonly past: PastState;
-  readonly now: PastState;
-}
-
-/** Counts keys, and lists the first of them. */
+/** Counts keys, and keeps the first of them. */
 class KeyList {
   count = 0;
-  #lines = "";
+  readonly keys: Uint8Array[] = [];
+  readonly #keysMax: number;
+
+  constructor(keysMax: number) {
+    this.#keysMax = keysMax;
+  }
 
   add(key: Uint8Array): void {
-    if (++this.count <= SHOWN_KEYS) this.#lines += `  ${keyText(key)}\n`;
+    // The key is a view of a whole response.
+    if (++this.count <= this.#keysMax) this.keys.push(copyBytes(key));
   }
 
   text(verb: string, detail: string): string {
     if (this.count === 0) return "";
-    const more = this.count > SHOWN_KEYS ? `  and ${this.count - SHOWN_KEYS} more\n` : "";
-    return `${verb} ${keys(this.count)} ${detail}:\n${this.#lines}${more}`;
+    const lines = this.keys.map(keyText);
+    if (this.count > lines.length) lines.push(`and ${this.count - lines.length} more`);
+    return `${verb} ${keys(this.count)} ${detail}:\n  ${lines.join("\n  ")}\n`;
   }
+
+  json(): string {
+    return jsonList(this.keys.map((key) => jsonBytes(key)));
+  }
+}
+
+interface Preview extends Readonly<Record<KeyGroup, KeyList>> {
+  /** Why there is nothing to write or delete, or null if there is something. */
+  readonly emptyReason: string | null;
+}
+
+async function previewOf(
+  session: Session,
+  flags: FlagSet,
+  range: KeyRange,
+  states: States,
+  keysMax: number,
+): Promise<Preview> {
+  const lists: Record<KeyGroup, KeyList> = {
+    restored: new KeyList(keysMax),
+    createdSince: new KeyList(keysMax),
+    expiredSince: new KeyList(keysMax),
+    unrecorded: new KeyList(keysMax),
+    revived: new KeyList(SHOWN_KEYS),
+    kept: new KeyList(SHOWN_KEYS),
+    writtenSince: new KeyList(0),
+    expired: new KeyList(0),
+  };
+  const writes = lostKeys(session, flags, range, states, (group, key) => lists[group].add(key));
+  let isEmpty = true;
+  for await (const _ of writes) isEmpty = false;
+  const emptyReason = isEmpty
+    ? await emptyReasonOf(flags, range, states.past, lists.expired.count)
+    : null;
+  return { ...lists, emptyReason };
+}
+
+async function emptyReasonOf(
+  flags: FlagSet,
+  range: KeyRange,
+  past: PastState,
+  expired: number,
+): Promise<string> {
+  const at = `revision ${past.revision}`;
+  if (expired > 0) return `the versions that could be restored from ${at} have expired`;
+  const advice = "choose an --at between a key's creation and its deletion";
+  if (!(await hasKeys(past, range))) return `${noKeyText(flags, at)}; ${advice}`;
+  if (flags.flag("exact")) return `the selected keys are the same as at ${at}`;
+  return `the selected keys that existed at ${at} exist now; for others, ${advice}`;
 }
 
 async function runAsText(
   session: Session,
   flags: FlagSet,
   range: KeyRange,
-  { past, now }: States,
+  states: States,
 ): Promise<void> {
   const { stdout, stderr } = session.context.io;
-  const skipped: Skipped = { writtenSince: 0, expired: 0 };
-  const [restored, created, unrecorded] = [new KeyList(), new KeyList(), new KeyList()];
-  const sides = { past, now, skipped, onUnrecorded: (key: Uint8Array) => unrecorded.add(key) };
-  for await (const { key, isDeletion } of lostKeys(session, flags, range, sides)) {
-    (isDeletion ? created : restored).add(key);
-  }
+  const preview = await previewOf(session, flags, range, states, SHOWN_KEYS);
+  const { restored, createdSince, expiredSince, writtenSince, expired, emptyReason } = preview;
   const isConfirmed = flags.flag("yes");
-  const at = `revision ${past.revision}`;
+  const at = `revision ${states.past.revision}`;
+  const deleting = isConfirmed ? "deleting" : "would delete";
   stdout.write(restored.text(isConfirmed ? "writing" : "would write", `as of ${at}`));
-  stdout.write(created.text(isConfirmed ? "deleting" : "would delete", `created since ${at}`));
-  stdout.write(unrecorded.text("note:", UNRECORDED_TEXT));
-  const isEmpty = restored.count + created.count === 0;
-  if (isEmpty) {
-    const reason = flags.flag("exact") ? "" : `: no key has been deleted since ${at}`;
-    stdout.write(`nothing to write${reason}\n`);
-  }
-  const { writtenSince, expired } = skipped;
-  if (writtenSince > 0) {
+  stdout.write(createdSince.text(deleting, `created since ${at}`));
+  stdout.write(expiredSince.text(deleting, `whose version at ${at} has expired by now`));
+  stdout.write(preview.unrecorded.text("note:", UNRECORDED_TEXT));
+  stdout.write(preview.revived.text("note:", "had expired, and will never expire again"));
+  if (emptyReason !== null) stdout.write(`nothing to write: ${emptyReason}\n`);
+  if (writtenSince.count > 0) {
     stdout.write(
-      `skipped ${keys(writtenSince)} written since revision ${past.revision} (--overwrite restores them)\n`,
+      `skipped ${keys(writtenSince.count)} written since ${at} (--overwrite restores them)\n`,
     );
   }
-  if (expired > 0) {
+  if (expired.count > 0) {
     stdout.write(
-      `skipped ${keys(expired)} whose lease no longer exists or whose deadline has passed ` +
+      `skipped ${keys(expired.count)} whose lease no longer exists or whose deadline has passed ` +
         "(--with-expired restores them)\n",
     );
+    stdout.write(
+      preview.kept.text("note:", "among them will keep a later value (--exact deletes them)"),
+    );
   }
-  if (isEmpty) return;
+  if (emptyReason !== null) return;
   if (!isConfirmed) {
     stdout.write("nothing was written; to restore the keys, add --yes\n");
     return;
   }
-  const lost = lostKeys(session, flags, range, { past, now, skipped: { ...skipped } });
+  const lost = lostKeys(session, flags, range, states);
   let saidCount = 0;
-  const result = await writeAgain(session, lost, (written) => {
+  const result = await writeAgain(session, flags, lost, (written) => {
     if (written - saidCount < PROGRESS_KEYS) return;
     saidCount = written;
     stderr.write(`${written} of ${keys(restored.count)} were written\n`);
   });
   const parts = transactionCountText(result.transactions);
-  const deleted = created.count > 0 ? ` and deleted ${keys(result.deleted)}` : "";
+  const deleted =
+    createdSince.count + result.deleted > 0 ? ` and deleted ${keys(result.deleted)}` : "";
   stdout.write(
     `wrote ${keys(result.written)}${deleted} in ${parts}, up to revision ${result.revision}\n`,
   );
@@ -155,33 +204,24 @@ async function runAsJson(
   session: Session,
   flags: FlagSet,
   range: KeyRange,
-  { past, now }: States,
+  states: States,
 ): Promise<void> {
-  const skipped: Skipped = { writtenSince: 0, expired: 0 };
-  const found: string[] = [];
-  const created: string[] = [];
-  const unrecorded: string[] = [];
+  const { restored, createdSince, expiredSince, unrecorded, writtenSince, expired, emptyReason } =
+    await previewOf(session, flags, range, states, Number.POSITIVE_INFINITY);
+  if (emptyReason !== null) session.context.io.stderr.write(`nothing to write: ${emptyReason}\n`);
   const isExact = flags.flag("exact");
-  const sides = {
-    past,
-    now,
-    skipped,
-    onUnrecorded: (key: Uint8Array) => unrecorded.push(jsonBytes(key)),
-  };
-  for await (const { key, isDeletion } of lostKeys(session, flags, range, sides)) {
-    (isDeletion ? created : found).push(jsonBytes(key));
-  }
-  const lost = lostKeys(session, flags, range, { past, now, skipped: { ...skipped } });
-  const result = flags.flag("yes") ? await writeAgain(session, lost, () => {}) : null;
+  const lost = lostKeys(session, flags, range, states);
+  const result = flags.flag("yes") ? await writeAgain(session, flags, lost, () => {}) : null;
   session.context.io.stdout.write(
     `${jsonObject([
-      ["at_revision", String(past.revision)],
-      ["keys", jsonList(found)],
-      ["unrecorded", unrecorded.length > 0 ? jsonList(unrecorded) : undefined],
-      ["written_since", String(skipped.writtenSince)],
-      ["expired", String(skipped.expired + (result?.expired ?? 0))],
+      ["at_revision", String(states.past.revision)],
+      ["keys", restored.json()],
+      ["unrecorded", unrecorded.count > 0 ? unrecorded.json() : undefined],
+      ["written_since", String(writtenSince.count)],
+      ["expired", String(expired.count + (result?.expired ?? 0))],
       ["written", String(result?.written ?? 0)],
-      ["created_since", isExact ? jsonList(created) : undefined],
+      ["created_since", isExact ? createdSince.json() : undefined],
+      ["expired_since", expiredSince.count > 0 ? expiredSince.json() : undefined],
       ["deleted", isExact ? String(result?.deleted ?? 0) : undefined],
       ["conflicts", isExact ? String(result?.conflicts ?? 0) : undefined],
       ["revision", result === null ? undefined : String(result.revision)],

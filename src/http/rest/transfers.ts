@@ -6,11 +6,11 @@ import { budget, type Steps } from "../../base/budget.ts";
 import { latin1Bytes } from "../../base/bytes.ts";
 import {
   applyTransfer,
+  leasesNote,
   OUTCOMES,
   type Plan,
   planTransfer,
   type Result,
-  sharedLeasesNote,
   type Transfer,
   TransferError,
 } from "../../transfer/index.ts";
@@ -169,7 +169,7 @@ function reportResponse(call: Call, plan: Plan, result: Result | undefined): Pro
     examples,
     bytes,
     unrecorded: unrecorded.count > 0 ? unrecorded : undefined,
-    warning: sharedLeasesNote(result ?? plan) || undefined,
+    warning: leasesNote(result ?? plan) || undefined,
     transactions: result?.transactions,
     revision: result?.revision,
     isSnapshot: result?.isSnapshot,

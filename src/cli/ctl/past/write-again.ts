@@ -1,8 +1,9 @@
 /** Finds keys that are missing since a moment, and writes them again. */
 import type { KeyValue } from "../../../api/index.ts";
-import { EMPTY_BYTES, equalBytes, type KeyRange } from "../../../base/bytes.ts";
+import { equalBytes, type KeyRange } from "../../../base/bytes.ts";
 import { recordOf } from "../../../transfer/etcd/index.ts";
 import {
+  deletionOf,
   expiryChecker,
   TransferError,
   type UndeleteProgress,
@@ -16,39 +17,48 @@ import { GrpcStore } from "../transfer/grpc-store.ts";
 import { changedKeys, differences, hasOtherDeadline } from "./compare-states.ts";
 import type { PastState } from "./past-state.ts";
 
-/** Counts keys that are not written again. */
-export interface Skipped {
-  writtenSince: number;
-  expired: number;
-}
+/**
+ * What the preview says about a key:
+ * - restored: its earlier version is written.
+ * - createdSince, expiredSince: it is deleted, because it had no earlier version, or that version has expired.
+ * - writtenSince, expired: it is skipped.
+ *
+ * A key can also have one of these notes:
+ * - unrecorded: it has or gets the current deadline of its lease, because its own was not recorded.
+ * - revived: it is restored without an expiry, although it had expired.
+ * - kept: it is skipped as expired, but exists with a later value.
+ */
+export type KeyGroup =
+  | "restored"
+  | "createdSince"
+  | "expiredSince"
+  | "writtenSince"
+  | "expired"
+  | "unrecorded"
+  | "revived"
+  | "kept";
 
-interface Sides {
+export interface States {
   readonly past: PastState;
   readonly now: PastState;
-  readonly skipped: Skipped;
-  /** Called for each key that has or gets the current deadline of its lease, because its own was not recorded. */
-  readonly onUnrecorded?: (key: Uint8Array) => void;
 }
 
-/** Yields the records to write, in the order of their keys. With --exact, the keys to delete come first. */
+/** Yields the writes in the order of their keys. With --exact, the deletions of keys that were created come first. */
 export async function* lostKeys(
   session: Session,
   flags: FlagSet,
   range: KeyRange,
-  { past, now, skipped, onUnrecorded }: Sides,
+  { past, now }: States,
+  onKey: (group: KeyGroup, key: Uint8Array) => void = () => {},
 ): AsyncGenerator<Write, void, void> {
   const stateOf = expiryChecker(new GrpcStore(session));
   const isExact = flags.flag("exact");
   if (isExact) {
     // The restored keys may need this space under the quota of their prefix.
-    for await (const { before, after } of changedKeys(past, now, range)) {
+    for await (const { key, before, after } of changedKeys(past, now, range)) {
       if (before !== undefined) continue;
-      yield {
-        key: after!.key,
-        value: EMPTY_BYTES,
-        expected: after!.mod_revision,
-        isDeletion: true,
-      };
+      onKey("createdSince", key);
+      yield deletionOf(key, after!.mod_revision);
     }
   }
   const overwrites = isExact || flags.flag("overwrite");
@@ -57,30 +67,43 @@ export async function* lostKeys(
     (isExact && before.expires_ms === undefined && before.lease !== after.lease);
   const isListed = (before: KeyValue, after: KeyValue): boolean =>
     overwrites && (before.is_expiry_inferred === true || hasOtherExpiry(before, after));
-  for await (const { before, after } of differences(past, now, range, true, isListed)) {
+  for await (const { key, before, after } of differences(past, now, range, true, isListed)) {
     if (before === undefined) continue;
     if (after !== undefined && !overwrites) {
-      skipped.writtenSince++;
+      onKey("writtenSince", key);
       continue;
     }
     const record = { ...recordOf(before), expected: after?.mod_revision ?? 0 };
     const state = await stateOf(record);
-    if (state === "unrecorded") onUnrecorded?.(record.key);
+    if (state === "unrecorded") onKey("unrecorded", key);
     if (after && equalBytes(before.value, after.value) && !hasOtherExpiry(before, after)) continue;
-    if (state !== "expired") yield record;
-    else if (flags.flag("with-expired")) yield { ...record, lease: undefined, expiry: undefined };
-    else skipped.expired++;
+    if (state !== "expired") {
+      onKey("restored", key);
+      yield record;
+    } else if (flags.flag("with-expired")) {
+      onKey("restored", key);
+      onKey("revived", key);
+      yield { ...record, lease: undefined, expiry: undefined };
+    } else if (after !== undefined && isExact) {
+      onKey("expiredSince", key);
+      yield deletionOf(key, after.mod_revision);
+    } else {
+      onKey("expired", key);
+      if (after !== undefined) onKey("kept", key);
+    }
   }
 }
 
 /** Writes the keys with `undelete`. `onWritten` gets the number of keys that were written so far. */
 export async function writeAgain(
   session: Session,
+  flags: FlagSet,
   lost: AsyncIterable<Write>,
   onWritten: (count: number) => void,
 ): Promise<UndeleteProgress> {
   try {
     return await undelete(new GrpcStore(session), lost, {
+      deletesExpired: flags.flag("exact"),
       spool: spoolItems,
       onKey(_key, outcome, count) {
         if (outcome === "written") onWritten(count);

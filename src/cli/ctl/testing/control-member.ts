@@ -26,5 +26,5 @@ export async function startControlMember(...flags: string[]) {
       process.argv0 = argv0;
     }
   }
-  return { run, url: member.url, [Symbol.asyncDispose]: () => member.remove() };
+  return { run, [Symbol.asyncDispose]: () => member.remove() };
 }

@@ -2,12 +2,12 @@
 import {
   affectedCount,
   type Example,
+  leasesNote,
   OUTCOMES,
   type Outcome,
   type Plan,
   type Report,
   type Result,
-  sharedLeasesNote,
 } from "../../../transfer/index.ts";
 import { byteSizeText, jsonBytes, jsonList, jsonObject, jsonString } from "../../output/index.ts";
 
@@ -39,7 +39,8 @@ function headingOf({ transfer }: Plan, outcome: Outcome): string {
       return "skipped because the destination has a different value or lease";
     case "gone":
       return transfer.kind === "import"
-        ? "skipped because the lease does not exist or the deadline has passed (--drop-leases imports them)"
+        ? "skipped because the lease does not exist or the deadline has passed " +
+            "(--drop-leases imports them, and removes the expiry of all keys)"
         : "skipped because the key was deleted or its lease expired";
     case "changed":
       return "skipped because of a concurrent write";
@@ -67,7 +68,7 @@ function listText(
 }
 
 function noteText(report: Report): string {
-  const note = sharedLeasesNote(report);
+  const note = leasesNote(report);
   return note && `${note}\n`;
 }
 
@@ -99,7 +100,7 @@ export function reportJson(plan: Plan, result: Result | undefined): string {
   const { counts, examples, bytes, unrecorded } = result ?? plan;
   const byOutcome = (json: (outcome: Outcome) => string): string =>
     jsonObject(OUTCOMES.map((outcome) => [outcome, json(outcome)]));
-  const note = sharedLeasesNote(result ?? plan);
+  const note = leasesNote(result ?? plan);
   const listOf = (keys: readonly Example[]): string =>
     jsonList(
       keys.map(({ from, to }) =>

@@ -36,7 +36,10 @@ const WRITE_FLAGS = [
   boolFlag("yes", "write the keys instead of only showing a preview"),
   boolFlag("overwrite", "replace destination keys that have a different value"),
   boolFlag("skip-existing", "skip destination keys that have a different value"),
-  boolFlag("drop-leases", "write the keys without their leases, so that they do not expire"),
+  boolFlag(
+    "drop-leases",
+    "write the keys without their leases and deadlines, so that they never expire, even if they already have",
+  ),
   int64Flag(
     "rev",
     "do not replace or delete keys written after this revision; use the revision that a preview printed",

@@ -2,11 +2,11 @@
 import {
   affectedCount,
   applyTransfer,
+  leasesNote,
   OUTCOMES,
   type Outcome,
   type Plan,
   type Report,
-  sharedLeasesNote,
 } from "../../../transfer/index.ts";
 import { keyAddress, prefixAddress } from "../parts/key-link.tsx";
 import { nameOfBytes, textOfName } from "../state/key-name.ts";
@@ -88,7 +88,7 @@ export function runTransfer(plan: Plan): Promise<boolean> {
           isInDoubt: result.isInDoubt,
           skipped: groupsOf(plan, result, ["existing", "gone", "changed"]),
           note: result.isSnapshot
-            ? sharedLeasesNote(result) || undefined
+            ? leasesNote(result) || undefined
             : `Revision ${plan.revision} was compacted, so some keys were copied from later revisions.`,
         }),
     });

@@ -3,10 +3,10 @@ import { useState } from "hono/jsx/dom";
 import { byteSizeText } from "../../../base/byte-size.ts";
 import {
   affectedCount,
+  leasesNote,
   type Plan,
   planTransfer,
   type Selection,
-  sharedLeasesNote,
   type Transfer,
 } from "../../../transfer/index.ts";
 import { useAction } from "../parts/action.ts";
@@ -181,6 +181,7 @@ async function* chunksOf(file: File): AsyncGenerator<Uint8Array, void, void> {
 
 function Preview({ plan }: { readonly plan: Plan }) {
   const { total, bytes, leased, revision } = plan;
+  const note = leasesNote(plan);
   const guard = `Keys that change after revision ${countText(revision)} are neither overwritten nor deleted.`;
   if (total === 0) return <p role="status">The source has no keys.</p>;
   return (
@@ -191,7 +192,7 @@ function Preview({ plan }: { readonly plan: Plan }) {
           ? "There is nothing to write."
           : `${byteSizeText(bytes)} to write. ${guard}`}
         {leased > 0 && ` ${countOf(leased, "key")} will expire with a lease.`}
-        {plan.sharedLeases > 0 && ` ${sharedLeasesNote(plan)}.`}
+        {note !== "" && ` ${note}.`}
       </p>
     </>
   );
