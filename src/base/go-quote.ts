@@ -1,5 +1,5 @@
 /** Byte strings in Go's double-quoted form (%q): printable UTF-8 stays, everything else is escaped. */
-import { sequenceLength } from "./bytes.ts";
+import { equalBytes, sequenceLength, utf8, utf8Text } from "./bytes.ts";
 
 const SHORT_ESCAPES: ReadonlyMap<number, string> = new Map([
   [0x07, "\\a"],
@@ -29,6 +29,12 @@ export function goQuote(bytes: Uint8Array): string {
     i += length;
   }
   return `${text}"`;
+}
+
+/** Returns UTF-8 as it is, and quotes other bytes, whose replacement characters would make different names equal. */
+export function quoteIfBinary(bytes: Uint8Array): string {
+  const text = utf8Text(bytes);
+  return equalBytes(utf8(text), bytes) ? text : goQuote(bytes);
 }
 
 function quoteCharacter(character: string): string {

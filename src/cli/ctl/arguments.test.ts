@@ -60,3 +60,17 @@ test.each([
     `${name} is ${value} `,
   );
 });
+
+test("quota list gives each prefix its own printable name", async () => {
+  for (const prefix of ["q\udcfe", "q\udcff", "q\x1b[2J", "qé"])
+    await member.run(`cairn quota set ${prefix} 1.5G`);
+  const { stdout } = await member.run("cairn quota list");
+  expect(stdout.match(/\S+(?= \| +1\.5G)/g).sort()).toEqual([
+    '"q\\x1b[2J"',
+    '"q\\xfe"',
+    '"q\\xff"',
+    "qé",
+  ]);
+  const quotas = JSON.parse((await member.run("cairn quota list -w json")).stdout);
+  expect(new Set(quotas.map(({ prefix }) => prefix)).size).toBe(4);
+});

@@ -4,6 +4,7 @@
  */
 import type { PrefixQuota } from "../../api/index.ts";
 import { equalBytes, utf8Text } from "../../base/bytes.ts";
+import { goQuote, quoteIfBinary } from "../../base/go-quote.ts";
 import { parseByteSize } from "../../base/parse-byte-size.ts";
 import type { Client } from "../../client/index.ts";
 import { badArguments, boolFlag, type Command, type FlagSet, stringFlag } from "../args/index.ts";
@@ -128,8 +129,14 @@ export const quotaCommand: Command<ControlContext> = {
   commands: [list, set, remove],
 };
 
+/** Quotes a prefix that needs escapes, or whose outer spaces a table would hide. */
+function prefixText(prefix: Uint8Array): string {
+  const [text, quoted] = [utf8Text(prefix), goQuote(prefix)];
+  return quoted === `"${text.trim()}"` ? text : quoted;
+}
+
 function removedText(prefix: Uint8Array, format: string): string {
-  return format === "json" ? "[]\n" : `${utf8Text(prefix)} no longer has a quota\n`;
+  return format === "json" ? "[]\n" : `${prefixText(prefix)} no longer has a quota\n`;
 }
 
 function sizeOf(text: string): number {
@@ -188,7 +195,7 @@ function listText(quotas: readonly PrefixQuota[], format: string): string {
   if (format === "json") {
     const items = quotas.map(({ prefix, limit_bytes, used_bytes, puts_per_second, refused }) =>
       jsonObject([
-        ["prefix", jsonString(utf8Text(prefix))],
+        ["prefix", jsonString(quoteIfBinary(prefix))],
         ["limit_bytes", String(limit_bytes)],
         ["used_bytes", String(used_bytes)],
         ["puts_per_second", String(puts_per_second)],
@@ -198,7 +205,7 @@ function listText(quotas: readonly PrefixQuota[], format: string): string {
     return `${jsonList(items)}\n`;
   }
   const rows = quotas.map(({ prefix, limit_bytes, used_bytes, puts_per_second, refused }) => [
-    utf8Text(prefix),
+    prefixText(prefix),
     limit_bytes === 0 ? "-" : binarySizeText(limit_bytes),
     binarySizeText(used_bytes),
     limit_bytes === 0 ? "-" : `${Math.floor((100 * used_bytes) / limit_bytes)} %`,

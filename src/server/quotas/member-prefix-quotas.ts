@@ -11,7 +11,7 @@ import {
   type SettingsService,
   type UnaryCall,
 } from "../../api/index.ts";
-import { copyBytes, equalBytes } from "../../base/bytes.ts";
+import { copyBytes, equalBytes, latin1Text } from "../../base/bytes.ts";
 import { CommandKind } from "../../state/machine/index.ts";
 import type { Reads } from "../replication/reads.ts";
 import type { HeaderFactory } from "../requests/header-factory.ts";
@@ -36,6 +36,8 @@ type Service = Pick<SettingsService, "prefixQuotaList" | "prefixQuotaSet">;
 
 export class MemberPrefixQuotas implements Service {
   readonly #parts: MemberPrefixQuotasParts;
+  /** Number of proposals that are waiting to set the quota of each prefix, so that they count toward the maximum. */
+  readonly #proposed = new Map<string, number>();
 
   constructor(parts: MemberPrefixQuotasParts) {
     this.#parts = parts;
@@ -67,15 +69,33 @@ export class MemberPrefixQuotas implements Service {
       return;
     }
     const prefix = copyBytes(request.prefix);
-    const succeed = (): void =>
+    const release = this.#reserve(latin1Text(prefix));
+    const succeed = (): void => {
+      release();
       guard.read((uses) => {
         const use = uses.find((each) => equalBytes(each.prefix, prefix));
         const quota = use === undefined ? { prefix } : messageOf(use);
         call.succeed({ header: headers.header(0), quota });
       });
-    const waiter = { succeed, fail: (error: EtcdError) => call.fail(error) };
+    };
+    const fail = (error: EtcdError): void => {
+      release();
+      call.fail(error);
+    };
+    const waiter = { succeed, fail };
     const { prefixQuotaSet } = CommandKind;
     proposer.propose(prefixQuotaSet, encodePrefixQuotaSetRequest, request, call, waiter);
+  }
+
+  /** Counts a prefix as proposed until the returned function is called. */
+  #reserve(name: string): () => void {
+    const proposed = this.#proposed;
+    proposed.set(name, (proposed.get(name) ?? 0) + 1);
+    return () => {
+      const left = proposed.get(name)! - 1;
+      if (left > 0) proposed.set(name, left);
+      else proposed.delete(name);
+    };
   }
 
   #problem({ prefix, limit_bytes, puts_per_second }: PrefixQuotaSetRequest): string | null {
@@ -90,8 +110,12 @@ export class MemberPrefixQuotas implements Service {
     const isThere = uses.some((each) => equalBytes(each.prefix, prefix));
     const isRemoval = limit_bytes === 0 && puts_per_second === 0;
     if (isRemoval && !isThere) return "this prefix has no quota";
-    if (!isThere && uses.length >= QUOTAS_MAX) {
-      return `there are already ${uses.length} quotas, and the maximum is ${QUOTAS_MAX}`;
+    const names = new Set([
+      ...uses.map((each) => latin1Text(each.prefix)),
+      ...this.#proposed.keys(),
+    ]);
+    if (!names.has(latin1Text(prefix)) && names.size >= QUOTAS_MAX) {
+      return `there are already ${names.size} quotas, and the maximum is ${QUOTAS_MAX}`;
     }
     return null;
   }

@@ -320,3 +320,17 @@ test("prefixes that are not UTF-8 have distinct names in the metrics", () => {
   const names = world.member.edge.sample().prefixQuotas.map(({ prefix }) => prefix);
   expect(names.toSorted()).toEqual(['"/\\xfe"', '"/\\xff"', '/"é\ufffd']);
 });
+
+test("concurrent requests create at most 100 quotas", () => {
+  const world = new QuotaWorld().start();
+  const calls = [...new Array(101).keys(), 0].map((i) => {
+    const call = newTestCall();
+    const request = { prefix: utf8(`/${i}/`), limit_bytes: 1, puts_per_second: 0 };
+    world.member.services.settings.prefixQuotaSet(request, call);
+    return call;
+  });
+  const errors = calls.map((call) => world.outcome(call)).filter(Boolean);
+  expect(errors).toEqual([expect.stringContaining("the maximum is 100")]);
+  expect([world.set("/0/", 0), world.set("/100/", 1)]).toEqual(["", ""]);
+  expect(world.quotas()).toHaveLength(100);
+});
