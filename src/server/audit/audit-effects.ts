@@ -34,7 +34,7 @@ export const EFFECTS: { readonly [Name in MethodName]?: (request: never) => Effe
     const ttl = request instanceof ReceivedWrite ? undefined : ttlOf(request);
     if (ttl === undefined) return putFields;
     return (response: PutResponseInit) =>
-      `${putFields(response)},"ttls":[${ttlEntry(ttl, response)}]`;
+      `${leaseText(response.lease ?? 0n)}${putFields(response)},"ttls":[${ttlEntry(ttl, response)}]`;
   },
   DeleteRange: () => deletionFields,
   Txn: (request: TxnRequest) => {

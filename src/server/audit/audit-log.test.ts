@@ -55,10 +55,10 @@ function audited(given: Partial<AuditOptions> = {}) {
   return { world: new MemberWorld({ audit: options }).start(), ...rest };
 }
 
-function put(world: MemberWorld, key: string): void {
+function put(world: MemberWorld, key: string, fields = {}): void {
   const request = { key: utf8(key), value: utf8("a secret"), lease: 0n, prev_kv: false };
   const more = { ignore_value: false, ignore_lease: false };
-  world.member.api.kv.put({ ...request, ...more }, newTestCall());
+  world.member.api.kv.put({ ...request, ...more, ...fields }, newTestCall());
   world.run();
 }
 
@@ -69,6 +69,13 @@ test("a write leaves a line with its key and revision, never with its value", ()
     { method: "Put", user: "", address: "test", key: "a/1", revision: 2, result: "OK" },
   ]);
   expect(JSON.stringify(lines)).not.toContain("secret");
+});
+
+test("a put with a TTL names the lease that the key got, not the one that it suggested", () => {
+  const { world, lines } = audited();
+  for (const lease of [7n, 8n]) put(world, "a", { lease, ttl_ms: 60_000, ignore_lease: true });
+  const line = { lease: "7", ttls: [{ lease: "7" }], result: "OK" };
+  expect(lines).toMatchObject([line, line]);
 });
 
 test("a look at the alarms leaves no line, a change does", () => {

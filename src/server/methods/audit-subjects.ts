@@ -15,6 +15,7 @@ import {
   type TxnRequest,
 } from "../../api/index.ts";
 import { compareBytes, EMPTY_BYTES, isOpenEnd, utf8, utf8Text } from "../../base/bytes.ts";
+import { quoteIfBinary } from "../../base/go-quote.ts";
 import { isExpiringPut } from "../../state/machine/index.ts";
 
 interface KeyRange {
@@ -37,9 +38,11 @@ export class AuditSubjects {
     this.#prefix = utf8(prefix);
   }
 
-  put({ key, lease }: PutRequest): string | null {
+  put(request: PutRequest): string | null {
+    const { key, lease } = request;
     if (!beginsWith(key, 0, key.length, this.#prefix)) return null;
-    return `,"key":${keyText(key)}${leaseText(lease)}`;
+    // A put with an expiry only suggests an ID, so its lease is taken from the response.
+    return `,"key":${keyText(key)}${isExpiringPut(request) ? "" : leaseText(lease)}`;
   }
 
   range({ key, range_end }: KeyRange): string | null {
@@ -133,7 +136,7 @@ export function settingOf({
 
 export function quotaOf({ prefix, limit_bytes, puts_per_second }: PrefixQuotaSetRequest): string {
   const limits = `,"limit_bytes":${limit_bytes},"puts_per_second":${puts_per_second}`;
-  return fieldsText({ prefix: utf8Text(prefix) }) + limits;
+  return fieldsText({ prefix: quoteIfBinary(prefix) }) + limits;
 }
 
 export function roleOf({ role }: { readonly role: string }): string {
