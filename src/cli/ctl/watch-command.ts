@@ -93,10 +93,14 @@ function isForPeople({ output }: ControlContext, flags: FlagSet): boolean {
 type TextOf = (response: WatchResponse) => string | Uint8Array;
 
 async function linesForPeople({ clock, environment }: ControlContext): Promise<TextOf> {
-  const { formsOf } = await import("../../inspect/kubernetes/index.ts");
+  const { CHANGE_LIMITS, formsOf } = await import("../../inspect/kubernetes/index.ts");
   const { WatchLines } = await import("./watch-lines.ts");
   const hasColour = (environment.NO_COLOR ?? "") === "";
-  const lines = new WatchLines(formsOf, () => process.stdout.columns || 80, hasColour);
+  const lines = new WatchLines(
+    (value) => formsOf(value, CHANGE_LIMITS),
+    () => process.stdout.columns || 80,
+    hasColour,
+  );
   return (response) => lines.textOf(response, clock.wallMs());
 }
 

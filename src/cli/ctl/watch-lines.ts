@@ -3,7 +3,7 @@
  * within an object of Kubernetes or in JSON, not the whole value.
  */
 import type { Event, KeyValue, WatchResponse } from "../../api/index.ts";
-import { equalBytes } from "../../base/bytes.ts";
+import { equalBytes, utf8 } from "../../base/bytes.ts";
 import { goQuote } from "../../base/go-quote.ts";
 import type { formsOf } from "../../inspect/kubernetes/index.ts";
 import { fitText } from "../output/fit-text.ts";
@@ -56,7 +56,7 @@ export class WatchLines {
   #valueText({ value }: KeyValue): string {
     const { object, text, bytes } = this.#formsOf(value);
     if (object !== null) return `${object.kind} of ${object.apiVersion}, ${value.length} bytes`;
-    return text === null ? `${bytes.length} bytes` : plainText(bytes);
+    return text === null ? `${bytes.length} bytes` : plainText(utf8(text));
   }
 
   #lines(changes: readonly string[]): string {

@@ -15,6 +15,8 @@ export interface DecodeLimits {
 export const MEMBER_LIMITS: DecodeLimits = { unpackedBytesMax: 2_000_000, itemsMax: 100_000 };
 /** Limits on the command line. */
 export const TOOL_LIMITS: DecodeLimits = { unpackedBytesMax: 256 << 20, itemsMax: 5_000_000 };
+/** Limits for `history`, `diff` and `watch`, which decode many values without being asked to. */
+export const CHANGE_LIMITS: DecodeLimits = { ...TOOL_LIMITS, unpackedBytesMax: 8_000_000 };
 
 const DEPTH_MAX = 100;
 /** Budget units for creating one item. */

@@ -1,3 +1,4 @@
+export { CHANGE_LIMITS } from "./decode-limits.ts";
 export { formsOf, readableValue, type StoredValue } from "./readable-value.ts";
 export {
   type Manager,

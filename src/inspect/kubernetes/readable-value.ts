@@ -45,8 +45,9 @@ export interface ValueForms {
 export function readableValue(
   { value, mod_revision }: StoredValue,
   showsManagers: boolean,
+  limits = TOOL_LIMITS,
 ): string {
-  const { object, data, text, bytes } = formsOf(value);
+  const { object, data, text, bytes } = formsOf(value, limits);
   if (data !== undefined) {
     const yaml = runSteps(
       object === null
@@ -61,8 +62,8 @@ export function readableValue(
 }
 
 /** Decodes a value without a pause, for the command line. */
-export function formsOf(value: Uint8Array): ValueForms {
-  return runSteps(readForms(value, TOOL_LIMITS));
+export function formsOf(value: Uint8Array, limits = TOOL_LIMITS): ValueForms {
+  return runSteps(readForms(value, limits));
 }
 
 /** A value that exceeds the limits has no `data`, and its text says why unless it is text itself. */

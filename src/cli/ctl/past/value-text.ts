@@ -1,7 +1,12 @@
 /** Values and their changes for people. Loaded on demand, because the table of Kubernetes' fields is large. */
 import type { KeyValue } from "../../../api/index.ts";
 import { runSteps } from "../../../base/budget.ts";
-import { readableValue, readManagers, writerOf } from "../../../inspect/kubernetes/index.ts";
+import {
+  CHANGE_LIMITS,
+  readableValue,
+  readManagers,
+  writerOf,
+} from "../../../inspect/kubernetes/index.ts";
 import { plainLine } from "../../output/plain-line.ts";
 import { lineDiff } from "./line-diff.ts";
 
@@ -18,7 +23,7 @@ export function valueDiff(before: KeyValue | undefined, after: KeyValue | undefi
   const { mod_revision } = (after ?? before)!;
   const linesOf = (kv: KeyValue | undefined): string[] => {
     if (kv === undefined || kv.value.length === 0) return [];
-    const text = readableValue({ value: kv.value, mod_revision }, false);
+    const text = readableValue({ value: kv.value, mod_revision }, false, CHANGE_LIMITS);
     return text.replace(/\n$/, "").split("\n");
   };
   return lineDiff(linesOf(before), linesOf(after)).map(plainLine);
