@@ -8,5 +8,7 @@ import { plainUtf8 } from "./plain-utf8.ts";
 export function tidyPem(bytes: Uint8Array): Buffer {
   const text = plainUtf8(bytes).toString("latin1");
   if (!text.includes("-----BEGIN ")) return Buffer.from(bytes);
-  return Buffer.from(text.replace(/[ \t]*(\r\n|\r|\n)/g, "\n"), "latin1");
+  // Joined files have a mark at the start of each part, and a part may lack its final line feed.
+  const unmarked = text.replace(/\n?\xef\xbb\xbf/g, "\n");
+  return Buffer.from(unmarked.replace(/[ \t]*(\r\n|\r|\n)/g, "\n"), "latin1");
 }

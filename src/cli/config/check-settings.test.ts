@@ -30,6 +30,10 @@ test.each([
   ["archive-retention: 30", "archive-retention is ignored, because it means 30 nanoseconds: add"],
   ["archive-retention: 30 days", "archive-retention must be a duration such as 10s, 1h30m or 30d"],
   ["memory-limit: 900", "memory-limit is ignored, because it means 900 bytes: add a unit"],
+  [
+    "socket-options: &a { b: *a }",
+    "error converting YAML to JSON: yaml: line 1: the value of the anchor a contains itself",
+  ],
   ["memory-limit: 9M", "--memory-limit must be at least"],
   ["hearbeat-interval: 1", "unknown key hearbeat-interval is ignored: did you mean heartbeat-"],
   ["socket-options: {}\nsocket-options: {}", "socket-options is ignored, because it is repeated"],

@@ -54,7 +54,7 @@ function beginning(config: Config): string {
 
 function needsCertificate(config: Config, side: "" | "peer-"): boolean {
   const hasAuthority = config[`${side}trusted-ca-file`] !== "";
-  return config[`${side}client-cert-auth`] || (side === "" && hasAuthority);
+  return config[`${side}client-cert-auth`] || hasAuthority;
 }
 
 function listening(urls: readonly string[], withCertificates: boolean): string {

@@ -1,5 +1,5 @@
 /** First document of a YAML text, with the line number of each key. */
-import { isMap, isScalar, LineCounter, parseAllDocuments, type YAMLMap } from "yaml";
+import { isMap, isScalar, LineCounter, parseAllDocuments, visit, type YAMLMap } from "yaml";
 
 export class YamlDocument {
   readonly value: unknown;
@@ -22,6 +22,13 @@ export class YamlDocument {
     const [error] = document?.errors ?? [];
     if (error !== undefined)
       throw new Error(`line ${this.#lineAt(error.pos[0])}: ${error.message}`);
+    visit(document ?? null, {
+      Alias: (_, alias, ancestors) => {
+        if (!ancestors.includes(alias.resolve(document!)!)) return;
+        const line = this.#lineAt(alias.range?.[0] ?? 0);
+        throw new Error(`line ${line}: the value of the anchor ${alias.source} contains itself`);
+      },
+    });
     this.value = document?.toJS() ?? null;
     this.#root = document?.contents;
   }
