@@ -57,8 +57,10 @@ interface Row {
 
 export class WriteTimes {
   readonly #database: Database;
+  readonly #keepsCompacted: boolean;
 
-  constructor(database: Database) {
+  constructor(database: Database, keepsCompacted: boolean = false) {
+    this.#keepsCompacted = keepsCompacted;
     this.#database = database;
   }
 
@@ -66,7 +68,7 @@ export class WriteTimes {
   note(second: number, revision: number, compactRevision: number): void {
     const row = this.#rowBefore(NEWEST);
     if (row?.marks.at(-1)?.second !== second) this.#add(row, second, revision, row?.term ?? 0);
-    this.#forget(compactRevision);
+    if (!this.#keepsCompacted) this.#forget(compactRevision);
   }
 
   /** Notes that the clock has gone back, so that no later mark changes the times up to this revision. */

@@ -1,19 +1,14 @@
 /** Applies archived entries to a restored database, up to a moment. */
 import { budget } from "../../base/budget.ts";
-import { EMPTY_BYTES } from "../../base/bytes.ts";
-import { ENTRY_COMMAND } from "../../base/entry-kind.ts";
 import { NewerFormat } from "../../base/newer-format.ts";
 import { OWN_RELEASE } from "../../base/releases.ts";
-import { Database } from "../../database/index.ts";
+import { Database, META_SCHEDULED_COMPACTION, revisionKey } from "../../database/index.ts";
 import type { Disk, DiskFile } from "../../io/index.ts";
-import type { CheckpointSource } from "../../mvcc/index.ts";
+import type { CheckpointSource, HistoryPin } from "../../mvcc/index.ts";
 import type { Entry } from "../../raft/index.ts";
 import { type Member, neededRelease } from "../../state/cluster/index.ts";
 import {
   adoptImage,
-  CommandKind,
-  decodeCommand,
-  encodeCommand,
   openReplicatedState,
   type ReplicatedState,
   type RestoreRequest,
@@ -32,8 +27,6 @@ const COMMIT_WRITES = 100_000;
 const COMMIT_BYTES = 64 << 20;
 /** Bytes of entries that wait for the mark that tells their time. */
 const WAITING_BYTES_MAX = 256 << 20;
-/** Checkpoint of no leases. */
-const NO_EFFECT = encodeCommand(CommandKind.leaseCheckpoint, 1, 0, "", 0, EMPTY_BYTES);
 
 export interface ReplayOptions {
   readonly disk: Disk;
@@ -164,7 +157,7 @@ async function replaceByImage(
 
 function openState(
   database: Database,
-  { base: { replay }, hashSeed, checkpoint }: ReplayOptions,
+  { base: { replay }, hashSeed, checkpoint, keepsHistory }: ReplayOptions,
 ): ReplicatedState {
   const { leaseTtlSecondsMin: ttlSecondsMin, previousEtcdVersion } = replay;
   const { newestCommand, version } = neededRelease(database);
@@ -178,13 +171,8 @@ function openState(
       ...(checkpoint === undefined ? {} : { checkpoint }),
     },
     previousEtcdVersion,
+    keepsWriteTimes: keepsHistory,
   });
-}
-
-function withoutCompaction(entry: Entry): Entry {
-  const isCommand = entry.kind === ENTRY_COMMAND && entry.data.length > 0;
-  const isCompaction = isCommand && decodeCommand(entry.data)?.kind === CommandKind.compaction;
-  return isCompaction ? { ...entry, data: NO_EFFECT } : entry;
 }
 
 class Replay {
@@ -193,7 +181,8 @@ class Replay {
   state: ReplicatedState;
   readonly #restore: Restorer;
   readonly #moment: Moment;
-  readonly #keepsHistory: boolean;
+  /** Keeps the rows that replayed compactions would remove. They are applied, because later outcomes depend on them. */
+  #history: HistoryPin | null;
   /** Entries after the newest mark. */
   #waiting: Entry[] = [];
   #waitingBytes = 0;
@@ -229,7 +218,7 @@ class Replay {
     this.#isAheadOfMarks = isUndated;
     this.state = state;
     this.#moment = moment;
-    this.#keepsHistory = keepsHistory;
+    this.#history = keepsHistory ? state.store.pinHistory() : null;
     this.mark = base.mark;
   }
 
@@ -256,8 +245,7 @@ class Replay {
         continue;
       }
       await this.#applyTo(mark.index);
-      // A replay without compactions is not meant to reproduce the cluster's state.
-      if (!this.#keepsHistory && this.state.stateMachine.appliedIndex() >= mark.index) {
+      if (this.state.stateMachine.appliedIndex() >= mark.index) {
         this.divergence ??= checkMark(object, position, this.state.store.revision());
       }
       if (this.isDone) {
@@ -341,10 +329,15 @@ class Replay {
     const { store, database } = this.state;
     // A sweep looks at durable rows only.
     database.commitNow();
-    while (store.isCompacting()) {
+    while (store.isCompacting() && !store.isCompactionPinned()) {
       budget.renew();
       store.compactionStep();
     }
+    if (this.#history === null) return;
+    // This makes the pinned history readable for whoever opens the file.
+    const { compactRevision } = this.#history;
+    if (compactRevision < 0) database.delete("meta", META_SCHEDULED_COMPACTION);
+    else database.put("meta", META_SCHEDULED_COMPACTION, revisionKey(compactRevision, 0, false));
   }
 
   /** The instance that took over saw everything up to here, and may have raised the revision. */
@@ -408,6 +401,7 @@ class Replay {
     }
     store.discard();
     this.state = await this.#restore(entry, request);
+    this.#history &&= this.state.store.pinHistory();
     return true;
   }
 
@@ -431,8 +425,7 @@ class Replay {
         if (this.isDone) return;
         continue;
       }
-      const applying = this.#keepsHistory ? withoutCompaction(entry) : entry;
-      stateMachine.applyNow(applying);
+      stateMachine.applyNow(entry);
       if (database.pendingWrites() > COMMIT_WRITES || database.pendingBytes() > COMMIT_BYTES) {
         database.commitNow();
       }

@@ -31,7 +31,7 @@ export interface RestoreOptions {
   readonly moment: Moment;
   /** Empty for the current one and its predecessors. Of several, the first one that holds the moment counts. */
   readonly timeline: string | readonly string[];
-  /** Leaves out compactions, so that the file has the history of keys since the base. */
+  /** Keeps what compactions would remove, so that the file has the history of keys since the base. */
   readonly keepsHistory?: boolean;
   /** Adds a caveat if the store's timestamps contradict the member's around the requested time. */
   readonly checksClock?: boolean;

@@ -24,6 +24,8 @@ export interface ReplicatedStateOptions {
    */
   readonly earlier?: Pick<ReplicatedState, "store" | "lessor"> | undefined;
   readonly previousEtcdVersion?: number;
+  /** Keeps the times of compacted revisions, for a replay that pins their history. */
+  readonly keepsWriteTimes?: boolean;
   readonly onAlarm?: AlarmListener;
   readonly onRevocation?: RevocationListener;
   readonly onToken?: StateMachineParts["onToken"];
@@ -48,7 +50,7 @@ export function openReplicatedState(
   const membership = new Membership(database);
   const alarms = new Alarms(database, options.onAlarm);
   const auth = new AuthStore(database, options.onRevocation);
-  const times = new WriteTimes(database);
+  const times = new WriteTimes(database, options.keepsWriteTimes);
   const idempotency = new IdempotencyRecords(database);
   const parts = { database, store, times, idempotency, lessor, membership, alarms, auth };
   const stateMachine = new StateMachine({ ...parts, previousEtcdVersion, onToken });
