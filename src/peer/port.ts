@@ -143,6 +143,8 @@ export interface PeerTransport {
   ): void;
   /** The monotonic time in milliseconds at which the member was connected. NaN while it is not. */
   activeSinceMs(member: bigint): number;
+  /** Returns the members of this cluster that have connected to this one, although `setPeers` has not named them. */
+  learnedPeers?(): PeerAddress[];
   /** Returns whether an attempt to connect to the member is still waiting for a response. */
   isDialing?(member: bigint): boolean;
   /**

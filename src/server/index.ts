@@ -33,6 +33,7 @@ export {
   findMissingWrites,
   type MissingWrites,
 } from "./start/lost-commit.ts";
+export { membersAfter } from "./start/members-after.ts";
 export { keepOutFirstRelease, refuseNewerState } from "./start/older-and-newer.ts";
 export { waitForDatabase } from "./start/open-database.ts";
 export { recordRestoredRevision } from "./start/restored-revision.ts";

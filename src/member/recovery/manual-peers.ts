@@ -1,9 +1,9 @@
 /** Checks the peers of a survivor that is not self-managed. */
 import { fetchPeerPage } from "../../peer/index.ts";
 import type { Member } from "../../server/index.ts";
-import { hexId } from "../../state/cluster/index.ts";
 import { tlsFilesOf } from "../options-of-config.ts";
 import type { Config } from "../settings/flag-table.ts";
+import { knownPeers } from "./known-peers.ts";
 
 /** Longer than the time that a member without a quorum takes to report that it is unhealthy. */
 const TIMEOUT_MS = 12_000;
@@ -19,13 +19,12 @@ export async function probeQuorum(config: Config, url: string): Promise<boolean>
 /** Returns why a peer forbids the recovery of the quorum, or null. */
 export async function checkManualPeers(
   hasQuorum: (peerUrl: string) => Promise<boolean>,
-  { state, memberId }: Member,
+  member: Member,
 ): Promise<string | null> {
-  const others = state.membership.members().filter(({ id }) => id !== memberId);
-  const checks = others.flatMap(({ id, name, peerUrls }) =>
+  const checks = knownPeers(member).flatMap(({ name, peerUrls }) =>
     peerUrls.map(async (url) => {
       if (!(await hasQuorum(url))) return null;
-      return `${name || hexId(id)} (${url}) has a quorum, so only this member is cut off`;
+      return `${name} (${url}) has a quorum, so only this member is cut off`;
     }),
   );
   return (await Promise.all(checks)).find((reason) => reason !== null) ?? null;

@@ -5,10 +5,15 @@ import { pause } from "../../io/index.ts";
 import type { PeerAnswer } from "../../peer/index.ts";
 import { type LogEnd, outdatedLogError } from "../../self-managed/index.ts";
 import type { Member } from "../../server/index.ts";
-import { hexId } from "../../state/cluster/index.ts";
+import { knownPeers } from "./known-peers.ts";
 
 const LOG_END_REQUEST = "log-end";
-const LOG_END = z.object({ lastTerm: z.number(), lastIndex: z.number() });
+/** Release 0.6.0 does not send its name. */
+const LOG_END = z.object({
+  lastTerm: z.number(),
+  lastIndex: z.number(),
+  name: z.optional(z.string()),
+});
 const TIMEOUT_MS = 5000;
 /** Time from the request in which a peer that was started just before it can still connect. */
 const START_MS = 5000;
@@ -23,23 +28,23 @@ export interface LogComparison {
   isIncomplete(): boolean;
 }
 
-export function serveLogEnd({ edge, node }: Member): void {
+export function serveLogEnd({ edge, node, options: { name } }: Member): void {
   edge.answerPeers(LOG_END_REQUEST, (_from, _body, respond) => {
     const { lastTerm, lastIndex } = node.raft;
-    respond({ status: 0, body: utf8(JSON.stringify({ lastTerm, lastIndex })) });
+    respond({ status: 0, body: utf8(JSON.stringify({ lastTerm, lastIndex, name })) });
   });
 }
 
 /** `requestMs` is the monotonic time at which the member began to handle the request. */
 export async function comparePeerLogs(member: Member, requestMs: number): Promise<LogComparison> {
-  const { state, memberId, node, options } = member;
+  const { node, options } = member;
   const { transport, clock } = options;
-  const peers = state.membership.members().filter(({ id }) => id !== memberId);
   const isConnected = ({ id }: { id: bigint }): boolean =>
     !Number.isNaN(transport.activeSinceMs(id));
-  while (!peers.every(isConnected) && clock.monotonicMs() < requestMs + START_MS) {
+  while (!knownPeers(member).every(isConnected) && clock.monotonicMs() < requestMs + START_MS) {
     await pause(clock, POLL_MS);
   }
+  const peers = knownPeers(member);
   const connected = peers.filter(isConnected);
   const missing = peers.filter((peer) => !connected.includes(peer));
   const reported: (LogEnd & { name: string })[] = [];
@@ -50,10 +55,10 @@ export async function comparePeerLogs(member: Member, requestMs: number): Promis
         transport.request(id, LOG_END_REQUEST, EMPTY_BYTES, TIMEOUT_MS, resolve),
       ),
   );
-  for (const [at, { id, name }] of connected.entries()) {
+  for (const [at, { name }] of connected.entries()) {
     const end = decodeLogEnd(await responses[at]!);
-    if (end === null) silent.push(name || hexId(id));
-    else reported.push({ ...end, name: name || hexId(id) });
+    if (end === null) silent.push(name);
+    else reported.push({ ...end, name: end.name || name });
   }
   const lines: string[] = [];
   if (reported.length > 0) {
@@ -62,7 +67,7 @@ export async function comparePeerLogs(member: Member, requestMs: number): Promis
     );
   }
   if (missing.length > 0) {
-    const names = missing.map(({ id, name }) => name || hexId(id)).join(", ");
+    const names = missing.map(({ name }) => name).join(", ");
     lines.push(
       `Not compared: ${names}, to which there is no connection. ` +
         "If one of them still has its data, start it, and wait until it is compared.",
@@ -77,12 +82,15 @@ export async function comparePeerLogs(member: Member, requestMs: number): Promis
   return {
     error: outdatedLogError(node.raft, reported),
     lines,
-    isIncomplete: () => missing.some(isConnected),
+    isIncomplete: () =>
+      knownPeers(member).some(
+        (peer) => isConnected(peer) && !connected.some(({ id }) => id === peer.id),
+      ),
   };
 }
 
 /** Returns null after a timeout, and for a peer that runs an earlier release or has no disk. */
-function decodeLogEnd(response: PeerAnswer | null): LogEnd | null {
+function decodeLogEnd(response: PeerAnswer | null): z.infer<typeof LOG_END> | null {
   if (response?.status !== 0) return null;
   try {
     return LOG_END.parse(JSON.parse(utf8Text(response.body)));

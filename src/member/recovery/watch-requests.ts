@@ -4,8 +4,8 @@ import { memberPaths, REPLACED_MEMBER } from "../../base/member-paths.ts";
 import { rollbackWarning } from "../../base/rollback-warning.ts";
 import { logEndText } from "../../self-managed/index.ts";
 import type { Member } from "../../server/index.ts";
-import { hexId } from "../../state/cluster/index.ts";
 import { CommandKind } from "../../state/machine/index.ts";
+import { knownPeers } from "./known-peers.ts";
 import { comparePeerLogs, type LogComparison } from "./peer-logs.ts";
 import { planRecovery, type RecoveryPlan } from "./plan-recovery.ts";
 import { RecoveryFiles } from "./recovery-files.ts";
@@ -109,12 +109,12 @@ async function decide(
   const revision = state.store.revision();
   const unseen = (inspection.target?.safeRevision ?? 0) - revision;
   const restores = plan.kind === "restore";
-  const ids = state.membership.members().map(({ id }) => id);
+  const ids = knownPeers(member).map(({ id }) => id);
   const recovery = {
     target: plan.kind === "detach" ? null : inspection.target!,
     restores,
     // A survivor that restores the archive gets a new ID.
-    removedIds: ids.filter((id) => restores || id !== member.memberId),
+    removedIds: restores ? [...ids, member.memberId] : ids,
     revision,
     revisionBump: canRaise ? Math.max(RECOVERY_REVISIONS_MIN, unseen) : 0,
   };
@@ -127,14 +127,17 @@ async function decide(
 }
 
 function describePlan(
-  { options, state, memberId, node }: Member,
+  member: Member,
   plan: RecoveryPlan,
   { view }: Inspection,
   { revisionBump, restores }: AcceptedRecovery,
   logs: LogComparison,
 ): string {
-  const others = state.membership.members().filter(({ id }) => id !== memberId);
-  const names = others.map(({ id, name }) => name || hexId(id)).join(", ") || "none";
+  const { options, state, node } = member;
+  const names =
+    knownPeers(member)
+      .map(({ name }) => name)
+      .join(", ") || "none";
   const revision = state.store.revision();
   const lines = [
     `Survivor: ${options.name}, at revision ${revision}. Its log ends at ${logEndText(node.raft)}.`,

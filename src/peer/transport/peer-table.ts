@@ -53,6 +53,10 @@ export class PeerTable {
     return link;
   }
 
+  learned(): PeerAddress[] {
+    return Array.from(this.#learned, ([id, { urls }]) => ({ id, peerUrls: urls }));
+  }
+
   forgetLearned(member: bigint): PeerLink | null {
     const link = this.#learned.get(member) ?? null;
     this.#learned.delete(member);

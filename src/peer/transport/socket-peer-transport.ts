@@ -219,6 +219,10 @@ export class SocketPeerTransport implements PeerTransport, PeerServices, Accepto
     return this.#table.get(member)?.activeSinceMs ?? Number.NaN;
   }
 
+  learnedPeers(): PeerAddress[] {
+    return this.#table.learned();
+  }
+
   isDialing(member: bigint): boolean {
     return this.#table.get(member)?.isDialing ?? false;
   }
