@@ -240,3 +240,21 @@ test("a mass expiry is split into the same small revisions on all members", () =
   quiet.rest(1000);
   expect(quiet.cluster.disagreement()).toBeNull();
 });
+
+test("a leader whose followers have stopped appends no expiry and no write with a TTL", () => {
+  const { quiet, members, putWithTtl, has } = started(3);
+  const leader = members.find(({ member }) => member.node.isLeader());
+  const followers = members.filter((member) => member !== leader);
+  putWithTtl(leader, "expiring", 100);
+  for (const follower of followers) follower.kill();
+  quiet.rest(20);
+  const lastIndex = leader.member.node.lastIndex();
+  const lease = putWithTtl(leader, "waiting", HOUR_MS, () => {
+    quiet.rest(700);
+    expect(leader.member.node.isLeader()).toBe(true);
+    expect(leader.member.node.lastIndex()).toBe(lastIndex);
+    for (const follower of followers) follower.start();
+  });
+  expect(lease).toBeDefined();
+  expect(has(leader, "expiring")).toBe(false);
+});

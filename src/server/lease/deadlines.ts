@@ -55,6 +55,11 @@ export interface DeadlinesParts {
   readonly timeoutMs: number;
   /** Whether a CORRUPT alarm keeps leases from expiring. */
   readonly isSuspended: () => boolean;
+  /**
+   * Whether this member leads but is not connected to a quorum, as when it is the last one to be stopped. Its proposals
+   * then wait, because they cannot be committed, and in its log they could keep it from being exported to etcd.
+   */
+  readonly isIsolatedLeader: () => boolean;
 }
 
 export class Deadlines {
@@ -263,12 +268,12 @@ export class Deadlines {
 
   /** Waits for another voter's clock as long as a proposal would wait for a leader. */
   #withStartTime(waiter: Waiter, use: (startMs: number) => void): void {
-    const { clock, clusterClock, timeoutMs } = this.#parts;
+    const { clock, clusterClock, timeoutMs, isIsolatedLeader } = this.#parts;
     const untilMs = clock.monotonicMs() + timeoutMs;
     const read = (): void => {
       this.#scheduleCheck();
       clusterClock.readLatest((startMs) => {
-        if (!Number.isNaN(startMs)) use(Math.max(1, startMs));
+        if (!Number.isNaN(startMs) && !isIsolatedLeader()) use(Math.max(1, startMs));
         else if (this.#isStopped || clock.monotonicMs() >= untilMs) waiter.fail(errNoLeader);
         else clock.setTimer(CLOCK_RETRY_MS, read);
       });
@@ -304,7 +309,7 @@ export class Deadlines {
   }
 
   #expireInBackground(): void {
-    if (this.#isExpiring) return;
+    if (this.#isExpiring || this.#parts.isIsolatedLeader()) return;
     this.#isExpiring = true;
     const finish = (): void => {
       this.#isExpiring = false;

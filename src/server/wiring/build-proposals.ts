@@ -88,6 +88,15 @@ export function buildProposals(
     knownCommands,
     timeoutMs,
     isSuspended: () => alarms.isActive(AlarmType.CORRUPT),
+    isIsolatedLeader: () => {
+      if (!node.isLeader()) return false;
+      const { voters } = raft.configuration;
+      let connected = 0;
+      for (const id of voters) {
+        if (id === memberId || !Number.isNaN(transport.activeSinceMs(id))) connected++;
+      }
+      return connected <= voters.length / 2;
+    },
   });
   parts.add(deadlines);
 
