@@ -2,7 +2,8 @@
  * The commands of the replicated log, with one row for each. The table is in `base` because the write-ahead log and
  * the peer protocol depend on its releases. `state/machine` encodes and applies the commands.
  *
- * If a command contains another one, the rules for alarms and housekeeping are those of the inner command.
+ * If a command contains another one, the rules for alarms, housekeeping and the export are those of the inner command,
+ * except that a write with a TTL cannot be exported.
  */
 export interface CommandRow {
   /** Number in the log. A new command takes the next one. */
@@ -28,11 +29,13 @@ export interface CommandRow {
   readonly inEtcd: { readonly field: number; readonly checksUser: boolean } | null;
   /**
    * What `util export` writes to etcd's log for an entry that is not known to be committed:
-   * - `request`: the same request, or the one that the command contains.
+   * - `request`: the same request.
+   * - `grant`: the grant of an ordinary lease.
+   * - `revocation`: the revocation of the lease that it ends, or the deletion of the keys of several leases.
    * - `omitted`: an empty entry.
-   * - `unsupported`: nothing, because the export fails.
+   * - `unsupported`: nothing, so the export fails until the member has applied the entry.
    */
-  readonly exportAs: "request" | "omitted" | "unsupported";
+  readonly exportAs: "request" | "grant" | "revocation" | "omitted" | "unsupported";
 }
 
 export const COMMAND_TABLE = {
@@ -94,7 +97,7 @@ export const COMMAND_TABLE = {
     isHousekeeping: false,
     isTimeMark: false,
     inEtcd: { field: 8, checksUser: false },
-    exportAs: "request",
+    exportAs: "grant",
   },
   leaseRevoke: {
     kind: 6,
@@ -106,7 +109,7 @@ export const COMMAND_TABLE = {
     isHousekeeping: false,
     isTimeMark: false,
     inEtcd: { field: 9, checksUser: true },
-    exportAs: "request",
+    exportAs: "revocation",
   },
   leaseCheckpoint: {
     kind: 7,
@@ -390,7 +393,7 @@ export const COMMAND_TABLE = {
     isHousekeeping: false,
     isTimeMark: false,
     inEtcd: null,
-    exportAs: "unsupported",
+    exportAs: "grant",
   },
   /** Expires the leases whose deadlines have passed, and renews others. Its request is that of `leaseCheckpoint`. */
   deadlineUpdate: {
@@ -403,7 +406,7 @@ export const COMMAND_TABLE = {
     isHousekeeping: true,
     isTimeMark: true,
     inEtcd: null,
-    exportAs: "unsupported",
+    exportAs: "revocation",
   },
   /** A put, delete or transaction with an idempotency key. It is decoded as that write (command-codec.ts). */
   idempotentWrite: {
@@ -442,7 +445,7 @@ export const COMMAND_TABLE = {
     isHousekeeping: true,
     isTimeMark: false,
     inEtcd: null,
-    exportAs: "unsupported",
+    exportAs: "revocation",
   },
   /** A time mark that is earlier than the previous one. Its request is that of `leaseCheckpoint`. */
   clockStep: {
@@ -484,7 +487,7 @@ export const COMMAND_TABLE = {
     isHousekeeping: true,
     isTimeMark: false,
     inEtcd: null,
-    exportAs: "unsupported",
+    exportAs: "revocation",
   },
 } as const satisfies Record<string, CommandRow>;
 

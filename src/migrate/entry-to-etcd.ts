@@ -1,7 +1,7 @@
 /**
  * Makes an entry of etcd's log out of one of cairn's, for the way back: same term, same index, same
- * effect. Some commands lose theirs on purpose: what etcd does not have, what would raise the cluster's
- * version above the one that starts from the log, and checkpoints of leases.
+ * effect. Commands that etcd lacks must have been replaced before (equivalent-commands.ts), unless
+ * their rows say that they are omitted.
  */
 
 import { encoded, ProtoWriter } from "../api/index.ts";
@@ -32,7 +32,6 @@ export function entryToEtcd({ term, index, kind, data }: Entry): EtcdEntry {
 
 function requestOf(index: number, data: Uint8Array): Uint8Array {
   const command = decodeCommand(data);
-  // etcd has no such settings, and raises the cluster's version by itself.
   if (command !== null && commandRow(command.kind)?.exportAs === "omitted") return EMPTY_BYTES;
   const field = command === null ? undefined : fieldOfKind(command.kind);
   if (command === null || field === undefined || command.startMs > 0) {

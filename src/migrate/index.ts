@@ -1,7 +1,8 @@
 export { entryFromEtcd, needsLaterThan35 } from "./entry-from-etcd.ts";
 export { entryToEtcd } from "./entry-to-etcd.ts";
+export { dependsOnState, EquivalentCommands } from "./equivalent-commands.ts";
 export { EtcdLog, isEtcdLog } from "./etcd-log.ts";
-export { EtcdProblem } from "./etcd-problem.ts";
+export { EtcdProblem, UnappliedLog } from "./etcd-problem.ts";
 export type { EtcdEntry } from "./generated/messages.ts";
 export { FIRST_LOG_FILE, logToEtcd } from "./log-to-etcd.ts";
 export { agreedMembers, MemberHistory } from "./member-history.ts";

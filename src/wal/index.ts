@@ -3,7 +3,7 @@ export { DEFAULT_SEGMENT_BYTES } from "./format.ts";
 export { LOCK_FILE, logLockPath } from "./log-lock.ts";
 export { LogReader } from "./log-reader.ts";
 export { seemsWithoutMembershipChange } from "./membership-look.ts";
-export { makeLogDurable, newestSnapshotMark } from "./recovery.ts";
+export { makeLogDurable, newestSnapshotMark, readEntries, type StoredEntries } from "./recovery.ts";
 export { RESTART_POINT, refuseFirstRelease } from "./restart-point.ts";
 export { SEGMENT_DISK_SHARE } from "./segment-sizes.ts";
 export type { NewestSnapshot, RaftSnapshot, SnapshotFileContent } from "./snapshot-file.ts";

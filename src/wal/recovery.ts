@@ -15,7 +15,7 @@ import { PREPARED_FILE, parseSegmentName, type SegmentName, UNUSED_FILE } from "
 import { readFirstHeader, readSegment } from "./segment-reader.ts";
 import { findHardState, skipBatches } from "./skip-batches.ts";
 import { READ_BACK_BYTES_MAX, stepBack } from "./step-back.ts";
-import type { SnapshotMark, TornTail, WalRecovery } from "./types.ts";
+import type { SnapshotMark, TornTail, WalMetadata, WalRecovery } from "./types.ts";
 import { WalDamage } from "./wal-damage.ts";
 
 export interface RecoveredLog {
@@ -56,6 +56,42 @@ function recoverFrom(
   fromIndex: number,
   loadedBytesMax: number | undefined,
 ): RecoveredLog {
+  const intact = readIntactLog(disk, directory, appliedIndex, fromIndex, loadedBytesMax);
+  const { metadata, replay, chain, end, segments, path } = intact;
+  // Nothing on disk was changed before this point, where the log is known to be good.
+  dropPrepared(disk, directory);
+  const tornTail = end.kind === "torn" ? wipe(disk, path, end) : null;
+  const { hardState, entries, previous, unloaded, snapshotMarks } = replay;
+  const cleanlyClosed = end.kind === "end" && end.closed;
+  if (!cleanlyClosed) makeLogDurable(disk, directory);
+  const kept = { metadata, hardState, previous, unloaded, entries, snapshotMarks };
+  const recovered: WalRecovery = { ...kept, tornTail, cleanlyClosed };
+  return { recovered, segments, chain, currentBytes: replay.segmentBytes };
+}
+
+export type StoredEntries = Pick<WalRecovery, "metadata" | "hardState" | "entries">;
+
+/** Returns the entries after the applied index, and changes no file. Throws WalDamage, DiskError. */
+export function readEntries(disk: Disk, directory: string, appliedIndex: number): StoredEntries {
+  const { metadata, replay } = readIntactLog(disk, directory, appliedIndex, appliedIndex);
+  return { metadata, hardState: replay.hardState, entries: replay.entries };
+}
+
+interface IntactLog extends Pick<ReadLog, "replay" | "chain"> {
+  readonly metadata: WalMetadata;
+  readonly end: LogEnd;
+  readonly segments: SegmentName[];
+  /** Path of the latest segment. */
+  readonly path: string;
+}
+
+function readIntactLog(
+  disk: Disk,
+  directory: string,
+  appliedIndex: number,
+  fromIndex: number,
+  loadedBytesMax?: number,
+): IntactLog {
   assert(Number.isSafeInteger(appliedIndex) && appliedIndex >= 0, "applied index");
   assert(
     fromIndex >= 0 && fromIndex <= appliedIndex,
@@ -76,15 +112,7 @@ function recoverFrom(
   const problem = replay.problem();
   if (problem !== null) throw new WalDamage(path, chain.offset, problem);
   assert(replay.metadata !== null, "metadata is checked by problem()");
-  // Nothing on disk was changed before this point, where the log is known to be good.
-  dropPrepared(disk, directory);
-  const tornTail = end.kind === "torn" ? wipe(disk, path, end) : null;
-  const { metadata, hardState, entries, previous, unloaded, snapshotMarks } = replay;
-  const cleanlyClosed = end.kind === "end" && end.closed;
-  if (!cleanlyClosed) makeLogDurable(disk, directory);
-  const kept = { metadata, hardState, previous, unloaded, entries, snapshotMarks };
-  const recovered: WalRecovery = { ...kept, tornTail, cleanlyClosed };
-  return { recovered, segments, chain, currentBytes: replay.segmentBytes };
+  return { metadata: replay.metadata, replay, chain, end, segments, path };
 }
 
 /** Returns the index after which to read, which is before the segment of the applied index only if that is cheap. */

@@ -142,6 +142,8 @@ export class StateMachine {
   #isRepeat = false;
   /** Last entry by which a client changed a key since this object was created; 0 if there is none. */
   lastWriteIndex = 0;
+  /** Whether the latest command ended with an error, even if no caller waited for it. */
+  wasRejected = false;
 
   constructor(parts: StateMachineParts) {
     this.#parts = parts;
@@ -263,6 +265,7 @@ export class StateMachine {
   #finish(entry: LogEntry, command: Command, reply: Reply, sink: ReplySink): void {
     const { database, store, lessor } = this.#parts;
     lessor.endEntry();
+    this.wasRejected = reply instanceof EtcdError;
     if (command.idempotency !== null && !this.#isRepeat) {
       const outcome = outcomeOf(command, reply, this.#revisionBefore);
       if (outcome !== null) this.#parts.idempotency.add(command.idempotency, outcome);

@@ -349,7 +349,7 @@ describeWithReference("data directories of etcd under cairn", () => {
     );
 
     longTest(
-      "and back: etcd applies every request as cairn did",
+      "and back: etcd has the effect of every request that was only in the log",
       async () => {
         const first = await start("cairn", {});
         await first.stop();

@@ -264,6 +264,7 @@ function returnToEtcd(): void {
   measureOutage(() => {
     onAllNodes("stop_pod kube-apiserver; stop_pod etcd");
     onAllNodes(page("cairn util export"));
+    onAllNodes(page("test -d /var/lib/etcd/exported"));
   });
   expectCluster("etcd");
 }

@@ -6,7 +6,8 @@ import { runExport } from "./run-export.ts";
 const LONG = `Converts the data directory of a stopped member into one for etcd 3.5 or later. The member keeps its IDs,
 revisions, leases, users and all acknowledged writes. The original directory is not changed.
 
-To convert a cluster, stop all members, run this command for each of them, and start them all with etcd.`;
+To convert a cluster, stop the clients that write, stop all members, and run this command for each of them.
+Start them with etcd only after every export has succeeded.`;
 
 export const exportCommand: Command<UtilityContext> = {
   name: "export",

@@ -1,11 +1,10 @@
 /**
  * Writes the three files of an etcd member: a copy of the database, a log that continues from it,
  * and a snapshot file, from which versions up to 3.6 read the member list. Log entries that the
- * database lacks are included, committed or not, so exporting all members of a cluster loses
- * nothing.
+ * database lacks are applied or converted (remaining-log.ts), so exporting all members of a cluster
+ * loses nothing.
  */
-import { bytesToHex } from "../../../base/bytes.ts";
-import { ENTRY_COMMAND } from "../../../base/entry-kind.ts";
+
 import type { MemberPaths } from "../../../base/member-paths.ts";
 import { Database, META_CONF_STATE, META_STORAGE_VERSION } from "../../../database/index.ts";
 import type { Clock, Disk } from "../../../io/index.ts";
@@ -15,24 +14,25 @@ import {
   logToEtcd,
   newSnapshotFile,
   snapshotFileName,
-  withoutRefusedChanges,
+  UnappliedLog,
 } from "../../../migrate/index.ts";
 import { isBareRevision, removeVersionDeadlines } from "../../../mvcc/index.ts";
-import { configurationOf, correctByLog, discardLostCommitOfCopy } from "../../../server/index.ts";
-import { Membership } from "../../../state/cluster/index.ts";
 import {
-  decodeCommand,
-  ID_BYTES,
-  IdempotencyRecords,
-  type LogEntry,
-} from "../../../state/machine/index.ts";
-import { WriteAheadLog } from "../../../wal/index.ts";
+  configurationOf,
+  correctByLog,
+  discardLostCommitOfCopy,
+  ReceivedSnapshots,
+} from "../../../server/index.ts";
+import { Membership } from "../../../state/cluster/index.ts";
+import { IdempotencyRecords } from "../../../state/machine/index.ts";
+import { readEntries, type StoredEntries, WalDamage } from "../../../wal/index.ts";
 import type { LogLine } from "../../output/index.ts";
 import { copyBytes } from "../copy-bytes.ts";
 import { loggerOf } from "../database/tool-log.ts";
 import { databaseProblem } from "../repair/check-database.ts";
 import { UnfinishedOutput } from "../restore/unfinished-output.ts";
 import { removeCheckpoints } from "./lease-checkpoints.ts";
+import { convertRemainingLog, type RemainingLog } from "./remaining-log.ts";
 
 export interface ExportParts {
   readonly disk: Disk;
@@ -63,12 +63,18 @@ export function exportMember(parts: ExportParts): void {
     discardLostCommitOfCopy({ disk, logger }, target.databasePath, parts.source.walDirectory);
     const problem = databaseProblem(disk, target.databasePath);
     if (problem !== null) throw new EtcdProblem(`the copy of the database is corrupt: ${problem}`);
-    const database = openDatabase(parts);
-    try {
-      writeFiles(parts, output, database);
-      prepareForEtcd(database, parts.clock.wallMs());
-    } finally {
-      database.close();
+    const { stored, remaining } = withDatabase(parts, (database) => {
+      const stored = readLog(parts, database);
+      return { stored, remaining: convertRemainingLog(database, stored) };
+    });
+    withDatabase(parts, (database) => {
+      writeFiles(parts, output, database, { ...stored, entries: remaining.entries });
+      prepareForEtcd(database, parts.clock.wallMs(), remaining);
+    });
+    if (remaining.remainingLeases.length > 0) {
+      parts.log("some leases that have ended may remain without keys on this member", [
+        ["count", remaining.remainingLeases.length],
+      ]);
     }
     for (const directory of [
       target.walDirectory,
@@ -99,21 +105,34 @@ function copyDatabase(
   }
 }
 
-function openDatabase({ disk, target }: ExportParts): Database {
-  return Database.open({
+/** Opens the copy for the duration of `use`. Changes that it does not commit are discarded. */
+function withDatabase<Result>(
+  { disk, target }: ExportParts,
+  use: (database: Database) => Result,
+): Result {
+  const database = Database.open({
     file: disk.open(target.databasePath),
     pageCacheBytes: PAGE_CACHE_BYTES,
     onFailure: (error) => {
       throw error;
     },
   });
+  try {
+    return use(database);
+  } finally {
+    database.close();
+  }
 }
 
-function prepareForEtcd(database: Database, nowMs: number): void {
+function prepareForEtcd(
+  database: Database,
+  nowMs: number,
+  { laterDeadlineOf }: RemainingLog,
+): void {
   new Membership(database).setClusterVersion(VERSION);
   // Delete the stored member configuration and storage version, which are out of date.
   for (const key of [META_CONF_STATE, META_STORAGE_VERSION]) database.delete("meta", key);
-  removeCheckpoints(database, nowMs);
+  removeCheckpoints(database, nowMs, laterDeadlineOf);
   while (!removeVersionDeadlines(database, Number.POSITIVE_INFINITY));
   removeEarlierBareRevisions(database);
   new IdempotencyRecords(database).deleteAll();
@@ -132,56 +151,53 @@ function removeEarlierBareRevisions(database: Database): void {
   for (const key of keys.slice(0, -1)) database.delete("key", key);
 }
 
+/** Reads the entries that the database lacks. Also corrects its member list, which etcd will keep. */
+function readLog({ disk, source, log }: ExportParts, database: Database): StoredEntries {
+  const { snapshotDirectory, walDirectory } = source;
+  const appliedIndex = database.appliedIndex();
+  let stored: StoredEntries;
+  try {
+    stored = readEntries(disk, walDirectory, appliedIndex);
+  } catch (error) {
+    const received = new ReceivedSnapshots(disk, snapshotDirectory).present();
+    if (!(error instanceof WalDamage) || received.every((at) => at <= appliedIndex)) throw error;
+    throw new UnappliedLog("the member stopped while it was installing a snapshot");
+  }
+  correctByLog({
+    disk,
+    snapshotDirectory,
+    walDirectory,
+    logger: loggerOf(log),
+    metadata: stored.metadata,
+    membership: new Membership(database),
+    appliedIndex,
+  });
+  database.commitNow();
+  return stored;
+}
+
 function writeFiles(
-  { disk, source, target, log }: ExportParts,
+  { target, log }: ExportParts,
   output: UnfinishedOutput,
   database: Database,
+  { metadata, hardState, entries }: StoredEntries,
 ): void {
   const [index, term] = [database.appliedIndex(), database.appliedTerm()];
-  if (index === 0) throw new EtcdProblem("the member has no data yet");
-  const opened = WriteAheadLog.open({ disk, directory: source.walDirectory }, index);
-  opened.log.close();
-  const { metadata, hardState, entries } = opened.recovered;
+  if (index === 0) throw new UnappliedLog("the member has no data yet");
   const membership = new Membership(database);
-  // etcd keeps the member list that it reads here, so it must be up to date.
-  const { snapshotDirectory, walDirectory } = source;
-  const places = { disk, snapshotDirectory, walDirectory };
-  correctByLog({ ...places, logger: loggerOf(log), metadata, membership, appliedIndex: index });
   const members = membership.members();
   const snapshot = { index, term, configuration: configurationOf(members) };
   const commit = Math.max(hardState.commit, index);
   const removedIds = membership.removedIds();
-  const unapplied = withoutRefusedChanges(
-    entries.filter((entry) => entry.index > index),
-    { members, removedIds },
-  );
-  checkNoRepeats(unapplied, new IdempotencyRecords(database));
-  const content = { metadata, snapshot, entries: unapplied, hardState: { ...hardState, commit } };
+  const content = { metadata, snapshot, entries, hardState: { ...hardState, commit } };
   write(output, `${target.walDirectory}/${FIRST_LOG_FILE}`, logToEtcd(content));
   const file = newSnapshotFile(snapshot, members, removedIds, VERSION);
   write(output, `${target.snapshotDirectory}/${snapshotFileName(term, index)}`, [file]);
   log("exported member", [
     ["data-dir", target.dataDirectory],
     ["applied-index", index],
-    ["entries-after-it", unapplied.length],
+    ["entries-after-it", entries.length],
   ]);
-}
-
-/** etcd knows no idempotency keys, so it would apply a repeated write again. */
-function checkNoRepeats(entries: readonly LogEntry[], records: IdempotencyRecords): void {
-  const seen = new Set<string>();
-  for (const { index, kind, data } of entries) {
-    const hashes = kind === ENTRY_COMMAND ? decodeCommand(data)?.idempotency : null;
-    if (!hashes) continue;
-    const id = bytesToHex(hashes.subarray(0, ID_BYTES));
-    if (seen.has(id) || records.find(hashes) !== null) {
-      throw new EtcdProblem(
-        `entry ${index} repeats a write with an idempotency key, which etcd would apply twice; ` +
-          "start the member, let it apply its log, and stop it before you export it",
-      );
-    }
-    seen.add(id);
-  }
 }
 
 function write(output: UnfinishedOutput, path: string, pieces: Iterable<Uint8Array>): void {

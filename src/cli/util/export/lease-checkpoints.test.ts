@@ -44,3 +44,11 @@ test("a lease whose deadline has passed does not get its TTL again", () => {
   database.forEach("lease", (_key, row) => seconds.push(decodeLease(row).TTL));
   expect(seconds).toEqual([1, 60, 60]);
 });
+
+test("a lease that an uncommitted entry renews keeps its TTL", () => {
+  const database = openTestDatabase();
+  const key = Uint8Array.of(1);
+  database.put("lease", key, encoded(encodeLease, { ID: 1n, TTL: 60, DeadlineMs: 4000 }));
+  removeCheckpoints(database, 5000, () => 63_000);
+  expect(decodeLease(database.get("lease", key)).TTL).toBe(60);
+});
