@@ -1,7 +1,6 @@
 /** Collects a member's current numbers for /metrics. */
 import { ALARM_NAMES, type MemberSample } from "../../api/index.ts";
-import { equalBytes, utf8, utf8Text } from "../../base/bytes.ts";
-import { goQuote } from "../../base/go-quote.ts";
+import { quoteIfBinary } from "../../base/go-quote.ts";
 import { memberPaths } from "../../base/member-paths.ts";
 import { ETCD_VERSION } from "../../base/version.ts";
 import { leastFreeBytes } from "../../io/index.ts";
@@ -52,7 +51,7 @@ export function sampleOf(options: MemberOptions, parts: BuiltParts): MemberSampl
     isMemoryFull: parts.memory.isFull(),
     memoryRefusalsTotal: parts.memory.refusedCount,
     prefixQuotas: parts.prefixQuotas.uses().map((use) => ({
-      prefix: labelOf(use.prefix),
+      prefix: quoteIfBinary(use.prefix),
       limitBytes: use.limit_bytes,
       usedBytes: use.usedBytes,
       refusedTotal: use.refused,
@@ -87,10 +86,4 @@ export function sampleOf(options: MemberOptions, parts: BuiltParts): MemberSampl
     leasesRevokedTotal: counters.leasesRevoked,
     leasesExpiredTotal: parts.leaseExpiry.expiredCount + counters.deadlinesPassed,
   };
-}
-
-/** Quotes a prefix that is not UTF-8, because two such prefixes could otherwise get the same label. */
-function labelOf(prefix: Uint8Array): string {
-  const text = utf8Text(prefix);
-  return equalBytes(utf8(text), prefix) ? text : goQuote(prefix);
 }
