@@ -68,6 +68,10 @@ export class WatchHub implements WatcherSetHub, CatchUpOwner, TellingOwner {
     return Math.max(this.#telling.newestRevision, this.#source.revision());
   }
 
+  get compactRevision(): number {
+    return this.#source.compactRevision();
+  }
+
   /** Sets the function that is called when `pump` has something to do. */
   onWork(listener: () => void): void {
     this.#onWork = listener;

@@ -29,6 +29,8 @@ export interface AutoCompactorParts {
   readonly clock: Clock;
   readonly clusterClock: Pick<ClusterClock, "reachedMs">;
   readonly logger: Logger;
+  /** See `MemberOptions`. */
+  readonly awaitsWatchers?: boolean | undefined;
 }
 
 const HOUR_MS = 3_600_000;
@@ -36,6 +38,9 @@ const REVISION_INTERVAL_MS = 300_000;
 const SAMPLES_PER_INTERVAL = 10;
 /** Delay of the first check after a start. It doubles until it reaches that of the regular checks. */
 const FIRST_CHECK_MS = 100;
+/** While watchers reconnect after a restart, at least RESTART_HISTORY_MS of history is kept. */
+const RECONNECT_MS = 5000;
+const RESTART_HISTORY_MS = 60_000;
 
 export class AutoCompactor {
   readonly #parts: AutoCompactorParts;
@@ -48,6 +53,7 @@ export class AutoCompactor {
   #firstCheck: Timer | null = null;
   #compactedRevision = 0;
   #sinceMs: number;
+  #reconnectedMs = Number.NEGATIVE_INFINITY;
 
   constructor(parts: AutoCompactorParts, retention: Retention) {
     this.#parts = parts;
@@ -56,6 +62,9 @@ export class AutoCompactor {
   }
 
   start(): void {
+    if (!this.#isStarted && this.#parts.awaitsWatchers) {
+      this.#reconnectedMs = this.#parts.clock.monotonicMs() + RECONNECT_MS;
+    }
     this.#isStarted = true;
     if (this.#retention.mode === "off") return;
     if (this.#retention.mode === "periodic") this.#samples.push(this.#parts.store.revision());
@@ -132,7 +141,7 @@ export class AutoCompactor {
     this.#samples.push(store.revision());
     if (this.#samples.length > kept + 1) this.#samples.shift();
     const intervalMs = Math.min(retention.periodMs, HOUR_MS);
-    if (this.#samples.length <= kept) {
+    if (this.#samples.length <= kept || this.#areWatchersReconnecting()) {
       this.#compactOverdue();
       return;
     }
@@ -158,9 +167,16 @@ export class AutoCompactor {
       this.#compact(store.revision() - retention.revisions);
       return;
     }
-    const { periodMs } = retention;
+    const periodMs = Math.max(
+      retention.periodMs,
+      this.#areWatchersReconnecting() ? RESTART_HISTORY_MS : 0,
+    );
     if (this.#revisionAgo(periodMs + Math.min(periodMs, HOUR_MS)) <= compacted) return;
     if (this.#compact(this.#revisionAgo(periodMs))) this.#sinceMs = clock.monotonicMs();
+  }
+
+  #areWatchersReconnecting(): boolean {
+    return this.#parts.clock.monotonicMs() < this.#reconnectedMs;
   }
 
   /** Returns the latest revision that is known to be at least this old, or 0. */

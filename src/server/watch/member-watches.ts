@@ -35,6 +35,7 @@ export class MemberWatches implements WatchService {
   readonly #task: SharedTask;
   readonly #sessions = new Set<WatchSession>();
   #stopped = false;
+  #compactRevision = 0;
 
   constructor(parts: WatchServiceParts) {
     assert(parts.limits.streamQueueBytesMax > 0, "streams need room for a response");
@@ -57,6 +58,15 @@ export class MemberWatches implements WatchService {
     );
     this.#sessions.add(session);
     session.start();
+  }
+
+  /** Reports progress at each compaction, so that an idle watcher can resume from a revision that still exists. */
+  onApplied(): void {
+    const { compactRevision } = this.#parts.hub;
+    if (compactRevision <= this.#compactRevision) return;
+    this.#compactRevision = compactRevision;
+    for (const session of this.#sessions) session.onCompaction();
+    this.#task.runNow();
   }
 
   /**

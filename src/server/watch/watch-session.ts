@@ -124,6 +124,8 @@ export class WatchSession implements WatchSink, ResponseOutput {
   /** Check of the watchers' permissions. No events are sent until it is over. */
   #review: Steps<void> | null = null;
   #progressRound: Steps<void> | null = null;
+  /** Progress notifications after a compaction. Unlike the periodic ones, they wait until the stream has room. */
+  #compactionRound: Steps<void> | null = null;
 
   constructor(
     parts: WatchServiceParts,
@@ -237,7 +239,9 @@ export class WatchSession implements WatchSink, ResponseOutput {
       this.#stream.drained();
     }
     if (this.#progressRound?.next().done) this.#progressRound = null;
-    return this.#sendLarge() || this.#progressRound !== null;
+    if (this.writable && this.#compactionRound?.next().done) this.#compactionRound = null;
+    if (this.#sendLarge() || this.#progressRound !== null) return true;
+    return this.writable && this.#compactionRound !== null;
   };
 
   // The interface for the hub.
@@ -496,6 +500,24 @@ export class WatchSession implements WatchSink, ResponseOutput {
     if (wanted) this.#startProgressTimer();
   }
 
+  onCompaction(): void {
+    // The timer exists for as long as a watcher wants progress notifications.
+    if (this.#progressTimer === null) return;
+    this.#compactionRound = this.#notifyAllWatchers();
+    this.#task.add(this.#work);
+  }
+
+  *#notifyAllWatchers(): Steps<void> {
+    const { hub } = this.#parts;
+    for (const watcher of this.#stream.watchers.values()) {
+      // The hub may still be delivering earlier revisions.
+      while (hub.revision < Math.max(hub.compactRevision, this.#stream.sentRevision)) yield;
+      if (watcher.progressNotify) this.#notifyProgress(watcher);
+      budget.spend(PROGRESS_UNITS);
+      if (budget.isSpent() || !this.writable) yield;
+    }
+  }
+
   #notifyProgress(watcher: Watcher): void {
     const revision = this.#stream.watcherProgressRevision(watcher);
     if (revision === null) return;
@@ -566,7 +588,7 @@ export class WatchSession implements WatchSink, ResponseOutput {
   }
 
   #continueSending(): void {
-    if (this.#large !== null) this.#task.add(this.#work);
+    if (this.#large !== null || this.#compactionRound !== null) this.#task.add(this.#work);
     if (!this.#large?.hasBegun) this.#sendUnsent();
     if (this.#blocked || this.#closed || this.#unsent.length > 0) return;
     this.#requests.resume();

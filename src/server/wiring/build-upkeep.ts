@@ -117,6 +117,7 @@ export function buildUpkeep(options: MemberOptions, core: CoreParts, parts: Part
       clock,
       clusterClock: core.clusterClock,
       logger,
+      awaitsWatchers: options.awaitsWatchers && !core.state.storage.isNew,
     },
     options.retention,
   );

@@ -109,6 +109,8 @@ export interface MemberOptions extends BootstrapOptions, LogTrimmerLimits {
   readonly compactionPace: CompactionPace;
   readonly progressIntervalMs: number;
   readonly retention: Retention;
+  /** Whether clients of the previous member may be about to resume their watches. */
+  readonly awaitsWatchers?: boolean;
   /** Absent if no setting may change while the member runs. */
   readonly settings?: SettingsReader;
   /** Replicates the remaining time of leases (feature LeaseCheckpoint). */
