@@ -1,10 +1,15 @@
 /** Definitions that the npm package shares with the members that it starts. They are not a public interface. */
 
 /**
- * How a program runs its member: with `startMember` or `startCluster` ("started"), with `open` for itself ("opened"),
- * or with `open` together with other programs ("shared").
+ * How a program runs its member: with `startMember` or `startCluster` at a fixed address ("started"), with `startMember`
+ * on a free port ("private"), with `open` for itself ("opened"), or with `open` together with other programs ("shared").
  */
-export type Embedding = "started" | "opened" | "shared";
+export type Embedding = "started" | "private" | "opened" | "shared";
+
+/** Returns whether no client waits for the member while it is stopped, so that this time can count against leases. */
+export function endsWithClients(embedding: Embedding | undefined): boolean {
+  return embedding === "private" || isOpened(embedding);
+}
 
 /** Returns whether the member belongs to `open`, whose user does not know that there is one. */
 export function isOpened(embedding: Embedding | undefined): boolean {
@@ -29,14 +34,24 @@ export const LOCAL_ORIGIN = "http://localhost";
 /**
  * Suffix that turns the path of a shared member's client socket into that of its control socket. Each program keeps a
  * connection to it, and both sides send lines. The program begins with its version. The member responds with its own
- * when it is ready, and then sends its warnings. A program that closes the store sends a second line, and the
- * member closes the connection, after it has stopped if that was the last program. Every release must keep the exchange
+ * when it is ready, and then sends its warnings. `CONTROL_LINES` has the other lines.
+ * Every release must keep the exchange
  * of versions, so that it can tell why it cannot share a directory with another.
  */
 export const CONTROL_SUFFIX = ".control";
 
-/** Begins the line with which a shared member reports each change of the number of its programs. */
-export const PROGRAMS_PREFIX = "programs ";
+/** First words of the lines on the control socket. Durations are in milliseconds, or `Infinity`. */
+export const CONTROL_LINES = {
+  /** From a program, followed by its process ID, its thread ID and the history that it wants. */
+  history: "history",
+  /** From the member, followed by the longest history that any other program wants. */
+  others: "others",
+  /** From a program that is about to change the retention. The member echoes it once no other program can interfere. */
+  lock: "lock",
+  unlock: "unlock",
+  /** From a program. The member closes the connection, after it has stopped if that was the last program. */
+  close: "close",
+} as const;
 
 /** File in a data directory that contains the URL of its shared member, for tools such as `cairn ctl`. */
 export const ENDPOINT_FILE = "member/endpoint";

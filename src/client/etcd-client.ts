@@ -19,7 +19,7 @@ export class EtcdClient implements Caller {
 
   constructor(caller: Caller) {
     this.#caller = caller;
-    const calls = callsOf(caller);
+    const calls = callsOf(this);
     this.kv = calls;
     this.cluster = calls;
     this.maintenance = calls;
@@ -37,6 +37,11 @@ export class EtcdClient implements Caller {
 
   get observed(): Observed | undefined {
     return this.#caller.observed;
+  }
+
+  /** Returns the signal that cancels a call to which the program has passed this one. @internal */
+  signalOf(signal: AbortSignal | undefined): AbortSignal | undefined {
+    return signal;
   }
 
   /** Makes any call by its path, to pass on the calls of other clients. */

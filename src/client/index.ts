@@ -36,6 +36,7 @@ export {
   waitForTurn,
   watchOnce,
 } from "./line.ts";
+export { LocalClock } from "./local-clock.ts";
 export { MemberCaller } from "./member-caller.ts";
 export { cleanupContext, discardLease } from "./member-cleanup.ts";
 export type { EncodedResponse } from "./member-messages.ts";
@@ -52,6 +53,7 @@ export type {
 } from "./options.ts";
 export { isTlsByDefault } from "./options.ts";
 export {
+  abortSignal,
   callback,
   checkOptions,
   nonNegative,
@@ -61,6 +63,7 @@ export {
   tagOf,
   warnOnce,
 } from "./public/arguments.ts";
+export { millisecondsOf } from "./public/values.ts";
 export { resumeRevision } from "./resume-revision.ts";
 export { withoutCode } from "./retry.ts";
 export { etcdErrorOf, rpcErrorText, statusOf } from "./status.ts";

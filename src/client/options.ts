@@ -46,6 +46,8 @@ export interface EmbeddedLink {
   awaitsReturn(waitedMs: number, timeoutMs: number): boolean;
   /** Returns how often the store has been replaced by another one, whose revisions are unrelated. */
   generation?(): number;
+  /** What each open connection has seen of the store. @internal */
+  readonly observers?: Set<{ readonly revision: number; readonly generation: number }>;
 }
 
 /** The argument of `connect` with which `open` and `startMember` create their clients. @internal */

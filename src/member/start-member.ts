@@ -1,6 +1,6 @@
 /** The steps of one start, which `supervisor.ts` runs in order: the plan, storage, log, services and listeners. */
 import { byteSizeText } from "../base/byte-size.ts";
-import { isOpened } from "../base/embedding.ts";
+import { endsWithClients, isOpened } from "../base/embedding.ts";
 import { memberPaths } from "../base/member-paths.ts";
 import type { RootLogger } from "../io/bun/log/index.ts";
 import {
@@ -19,6 +19,7 @@ import { continueLeases } from "./data/continue-leases.ts";
 import { PlannedStart } from "./data/follow-plan.ts";
 import { clearMarker, readMarkers } from "./data/markers.ts";
 import type { MemberLocks } from "./data/member-locks.ts";
+import { recordRun } from "./data/record-run.ts";
 import type { MemberListener } from "./network/listeners.ts";
 import type { Environment } from "./platform.ts";
 import { fenceTimeline } from "./recovery/fence-timeline.ts";
@@ -60,7 +61,13 @@ export async function prepareStart(
     surveys &&
     new (await import("./self-managed/managed-start.ts")).ManagedStart(config, host, surveys);
   const paths = memberPaths(plain.dataDirectory, plain.walDirectory);
-  const guarded = { ...plain, disk: locks.guard(plain.disk, paths), embedding: host.embedding };
+  const awaitsWatchers = host.isRestart === true || !endsWithClients(host.embedding);
+  const guarded = {
+    ...plain,
+    disk: locks.guard(plain.disk, paths),
+    embedding: host.embedding,
+    awaitsWatchers,
+  };
   const options = managed?.manage(guarded) ?? guarded;
   // A follower's log is etcd's, and its flags do not name the cluster that it will become.
   const isFollower = peers.settings.followsEtcd === true;
@@ -127,7 +134,8 @@ function becomeReady(
       clearMarker(options.dataDirectory, "followsEtcd", options.disk);
     }
     await archive?.begin();
-    if (isOpened(host.embedding)) await continueLeases(running, host.isRestart === true);
+    if (isOpened(host.embedding) && !options.isInMemory) recordRun(member);
+    if (endsWithClients(host.embedding)) await continueLeases(running, host.isRestart === true);
     await managed?.admit();
     return true;
   };

@@ -1,11 +1,14 @@
 /** The programs that use a shared member. `CONTROL_SUFFIX` describes the protocol. */
 import type { Socket } from "node:net";
-import { PROGRAMS_PREFIX } from "../../base/embedding.ts";
+import { CONTROL_LINES } from "../../base/embedding.ts";
 import { CAIRN_VERSION } from "../../base/version.ts";
+import { WantedHistories } from "./wanted-histories.ts";
 
 /** Time for which the member waits for another program after the last one has exited. */
 const LINGER_MS = 2000;
-const INPUT_LENGTH_MAX = 256;
+/** Maximum time for which a program may hold the lock, so that a suspended one does not block the others. */
+const LOCK_MS_MAX = 2000;
+const INPUT_LENGTH_MAX = 64 << 10;
 /** Maximum size of the warnings that wait for one program, or for the first one. */
 const BACKLOG_LENGTH_MAX = 64 << 10;
 
@@ -19,9 +22,13 @@ export interface SharedMember {
 }
 
 export class AttachedPrograms {
+  readonly histories = new WantedHistories();
   readonly #attached = new Set<Socket>();
   readonly #ready = Promise.withResolvers<void>();
   readonly #member: SharedMember;
+  /** Resolves when the last program that has requested the lock has released it. No program attaches before. */
+  #unlocked = this.#ready.promise;
+  #holder: { readonly socket: Socket; release(): void } | null = null;
   #hasServed = false;
   #backlog = "";
   #linger: ReturnType<typeof setTimeout> | undefined;
@@ -42,18 +49,31 @@ export class AttachedPrograms {
 
   accept(socket: Socket): void {
     let input = "";
+    let hasVersion = false;
+    const takeLine = (): string => {
+      const line = input.slice(0, input.indexOf("\n"));
+      input = input.slice(line.length + 1);
+      return line;
+    };
+    const handleLines = (): void => {
+      while (this.#attached.has(socket) && input.includes("\n")) this.#handle(socket, takeLine());
+    };
     socket.setEncoding("utf8").on("data", (text: string) => {
       input += text;
       if (input.length > INPUT_LENGTH_MAX) socket.destroy();
-      else if (this.#attached.has(socket)) this.#dismiss(socket);
-      else if (input.endsWith("\n")) {
-        void this.#ready.promise.then(() => this.#greet(socket, input.trim()));
+      else if (hasVersion) handleLines();
+      else if (input.includes("\n")) {
+        hasVersion = true;
+        void this.#unlocked.then(() => {
+          this.#greet(socket, takeLine());
+          handleLines();
+        });
       }
     });
     socket.on("error", () => {}); // The event "close" follows.
     socket.on("close", () => {
-      if (!this.#attached.delete(socket)) return;
-      this.#announceCount();
+      if (!this.#attached.has(socket)) return;
+      this.#detach(socket);
       if (this.#attached.size > 0) return;
       this.#member.onUnattended();
       this.#linger = setTimeout(() => this.#member.stop(), LINGER_MS);
@@ -85,19 +105,52 @@ export class AttachedPrograms {
     this.#attached.add(socket);
     socket.write(`${CAIRN_VERSION}\n${this.#backlog}`);
     this.#backlog = "";
-    if (this.#attached.size > 1) this.#announceCount();
   }
 
-  #announceCount(): void {
-    for (const socket of this.#attached) socket.write(`${PROGRAMS_PREFIX}${this.#attached.size}\n`);
+  #handle(socket: Socket, line: string): void {
+    const [word] = line.split(" ", 1);
+    if (word === CONTROL_LINES.history) this.#setHistory(socket, line.slice(word.length + 1));
+    else if (word === CONTROL_LINES.lock)
+      this.#unlocked = this.#unlocked.then(() => this.#lock(socket));
+    else if (word === CONTROL_LINES.unlock) this.#unlock(socket);
+    else if (word === CONTROL_LINES.close) this.#dismiss(socket);
+  }
+
+  #setHistory(program: Socket, text: string | null): void {
+    this.histories.set(program, text);
+    for (const socket of this.#attached) {
+      if (socket.writableLength < BACKLOG_LENGTH_MAX) this.#sendOthers(socket);
+    }
+  }
+
+  #sendOthers(socket: Socket): void {
+    socket.write(`${CONTROL_LINES.others} ${this.histories.longestBesidesMs(socket)}\n`);
+  }
+
+  async #lock(socket: Socket): Promise<void> {
+    if (!this.#attached.has(socket)) return;
+    const { promise, resolve } = Promise.withResolvers<void>();
+    const timer = setTimeout(resolve, LOCK_MS_MAX);
+    this.#holder = { socket, release: resolve };
+    this.#sendOthers(socket);
+    socket.write(`${CONTROL_LINES.lock}\n`);
+    await promise;
+    clearTimeout(timer);
+  }
+
+  #unlock(socket: Socket): void {
+    if (this.#holder?.socket === socket) this.#holder.release();
+  }
+
+  #detach(socket: Socket): void {
+    this.#attached.delete(socket);
+    this.#unlock(socket);
+    this.#setHistory(socket, null);
   }
 
   #dismiss(socket: Socket): void {
-    if (this.#attached.size === 1) this.#member.stop();
-    else {
-      this.#attached.delete(socket);
-      this.#announceCount();
-      socket.end();
-    }
+    this.#detach(socket);
+    if (this.#attached.size === 0) this.#member.stop();
+    else socket.end();
   }
 }

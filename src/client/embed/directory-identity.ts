@@ -1,7 +1,17 @@
 /** Distinguishes directories that have the same path: in two containers that share /tmp, or one after the other. */
-import { closeSync, existsSync, fsyncSync, mkdirSync, openSync, statSync } from "node:fs";
+import {
+  closeSync,
+  existsSync,
+  fsyncSync,
+  mkdirSync,
+  openSync,
+  readdirSync,
+  readFileSync,
+  statSync,
+} from "node:fs";
 import { dirname } from "node:path";
-import { memberPaths, OWNER_FILE } from "../../base/member-paths.ts";
+import { memberPaths } from "../../base/member-paths.ts";
+import { continuesRun, parseRuns, RUNS_FILE, type StoreRun } from "../../base/member-runs.ts";
 import { MemberError } from "./member-error.ts";
 
 /** Creates the directory if it is missing, and returns its identity. `directory` is a real path. */
@@ -13,19 +23,36 @@ export function ensureDirectory(directory: string): string {
 }
 
 /**
- * Returns a text that stays the same while members use a store and while it is moved, but changes when a copy takes its
- * place. No member replaces these two files or writes to the first one, whereas a copy does one or the other.
+ * Returns a function that tells whether the directory still has the store that it has now, up to a revision that the
+ * program has seen. That stays true while members use the store, and if it is moved back or its metadata changes.
  */
-export function storeIdOf(directory: string): string {
-  const [lock, owner] = [
-    `${memberPaths(directory, "").walDirectory}/lock`,
-    `${directory}/${OWNER_FILE}`,
-  ].map((path) => statSync(path, { bigint: true, throwIfNoEntry: false }));
-  return `${lock?.ino}:${lock?.ctimeNs}:${owner?.ino}`;
+export function rememberStore(directory: string): (seenRevision: number) => boolean {
+  // No member replaces this file.
+  const lockPath = `${memberPaths(directory, "").walDirectory}/lock`;
+  const inodeOf = (): bigint | undefined =>
+    statSync(lockPath, { bigint: true, throwIfNoEntry: false })?.ino;
+  const inode = inodeOf();
+  const run = readRuns(directory).at(-1);
+  return (seenRevision) =>
+    inodeOf() === inode &&
+    (run === undefined || continuesRun(readRuns(directory), run, seenRevision));
 }
 
+function readRuns(directory: string): StoreRun[] {
+  try {
+    return parseRuns(readFileSync(`${directory}/${RUNS_FILE}`, "latin1"));
+  } catch {
+    return [];
+  }
+}
+
+/** Also throws while the store is being removed, because a new member would create its files again. */
 export function checkStoreExists(directory: string): void {
-  if (existsSync(memberPaths(directory, "").memberDirectory)) return;
+  const { databasePath, walDirectory } = memberPaths(directory, "");
+  const logFiles = existsSync(walDirectory) ? readdirSync(walDirectory) : [];
+  // A restored snapshot has no lock before its first start.
+  if (existsSync(databasePath) && logFiles.some((name) => /^(?:lock$|restored\.)/.test(name)))
+    return;
   throw new MemberError(
     `${directory} was removed or moved while it was open. ` +
       "Put it back, or call open() again to create an empty store",

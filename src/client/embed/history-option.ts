@@ -11,7 +11,8 @@ import type { ConnectOptions, Duration } from "../public/index.ts";
 export interface OpenOptions extends ConnectOptions {
   /**
    * Time for which overwritten and deleted values are kept, such as "1h". The store remembers it. By default, they are
-   * kept until the store is full. A cluster keeps its own setting.
+   * kept until the store is full. It is not shortened while another program that has not asked for that
+   * has the store open. A cluster keeps its own setting.
    */
   readonly history?: Exclude<Duration, number> | undefined;
 }

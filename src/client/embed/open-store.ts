@@ -3,28 +3,42 @@ import type { EmbeddedLink } from "../index.ts";
 import type { ConnectOptions, Kv } from "../public/index.ts";
 import { keepAliveDuring } from "./clock.ts";
 import { connectStore } from "./connect-store.ts";
-import { setHistory } from "./set-history.ts";
+import { OpenLimits } from "./open-limits.ts";
+import type { OtherPrograms } from "./other-programs.ts";
+import { StoreHistory } from "./store-history.ts";
+
+/** Address of a client that is closed before its first call. */
+const UNUSED_URL = "unix:///dev/null";
 
 /** A running member that does not keep the program alive. */
 export interface StoreMember extends Pick<EmbeddedLink, "awaitsReturn"> {
   readonly url: string;
   /** Aborts with a MemberError when the member has exited. */
   readonly signal: AbortSignal;
-  /** Differs between two members if the second one has another store, or a copy of the first one's. */
-  readonly storeId?: string;
+  /** Absent if no other program can attach to the member. */
+  readonly others?: OtherPrograms;
+  /** See `rememberStore`. */
+  hasSameStore?(seenRevision: number): boolean;
   /** If the member's files are no longer those at its location, gives the member up, which aborts `signal`. */
   verify?(): void;
   /** Throws if the data is gone, so that a restart would continue with an empty store. */
   checkRestart?(): void;
-  /** Returns whether another program is attached to the member. */
-  isShared?(): boolean;
   /** Stops the member, unless other programs use it. */
   release(): Promise<void>;
 }
 
+export interface StartRequest {
+  /** Whether the clients may still hold leases and watches of an earlier member. */
+  readonly isRestart: boolean;
+  /** The history that this program wants. */
+  readonly historyMs: number;
+}
+
 export interface StoreParts {
-  /** `isRestart` is true if the clients may still hold leases of an earlier member. */
-  readonly start: (isRestart: boolean) => Promise<StoreMember>;
+  /** Name of the store in warnings. */
+  readonly name: string;
+  /** Does not keep the program alive, because `open` may give up on it. */
+  readonly start: (request: StartRequest) => Promise<StoreMember>;
   /** Whether another member would continue with the same data. */
   readonly isDurable: boolean;
   readonly onClosed: () => void;
@@ -32,6 +46,7 @@ export interface StoreParts {
 
 export class OpenStore {
   readonly #parts: StoreParts;
+  readonly #history: StoreHistory;
   #member: StoreMember | null = null;
   #starting: Promise<StoreMember> | null = null;
   #released: Promise<unknown> = Promise.resolve();
@@ -41,47 +56,59 @@ export class OpenStore {
     locate: async () => {
       this.#member?.verify?.();
       if (this.#member?.signal.aborted && this.#starting === null) this.#member.checkRestart?.();
-      return (await this.#runningMember()).url;
+      return (await keepAliveDuring(this.#runningMember())).url;
     },
     awaitsReturn: (waitedMs, timeoutMs) => this.#member?.awaitsReturn(waitedMs, timeoutMs) ?? true,
     generation: () => this.#generation,
+    observers: new Set(),
   };
 
   constructor(parts: StoreParts) {
     this.#parts = parts;
+    this.#history = new StoreHistory(parts.name);
   }
 
   /** Returns a client that can be closed without affecting the others. Closing the last one releases the member. */
   async open(options: ConnectOptions | undefined, history: string | null): Promise<Kv> {
-    this.#openCount++;
+    const limits = new OpenLimits(options);
+    // Like `connect`, this returns a closed client.
+    if (options?.signal?.aborted) return connectStore({ storeUrls: UNUSED_URL }, options);
+    this.#countClient(history, 1);
     let kv: Kv;
     try {
       this.#member?.verify?.();
-      const { url } = await this.#runningMember();
+      if (this.#member?.signal.aborted !== false) await limits.wait(this.#runningMember());
+      limits.throwIfAborted();
       const idempotencyKeys = this.#parts.isDurable;
       kv = connectStore(
-        { storeUrls: url, embedded: this.#link, idempotencyKeys, isShared: true },
+        { storeUrls: this.#member!.url, embedded: this.#link, idempotencyKeys, isShared: true },
         options,
       );
     } catch (error) {
-      await this.#leave();
+      const left = this.#leave(history);
+      if (this.#starting === null) await keepAliveDuring(left);
       throw error;
     }
     const closeClient = kv.close.bind(kv);
     let closed: Promise<void> | null = null;
     kv.close = () => {
-      closed ??= closeClient().finally(() => this.#leave());
+      closed ??= closeClient().finally(() => keepAliveDuring(this.#leave(history)));
       return closed;
     };
-    if (options?.signal?.aborted) await kv.close();
-    else if (history !== null) {
-      const isShared = (): boolean => this.#member?.isShared?.() ?? false;
-      await setHistory(kv, history, isShared).catch(async (error: unknown) => {
-        await kv.close();
-        throw error;
-      });
+    if (history === null) return kv;
+    try {
+      await limits.wait(this.#history.apply(kv, history, this.#member?.others));
+    } catch (error) {
+      limits.throwIfAborted();
+      this.#history.warnOfIgnored(history, (error as Error).message);
     }
     return kv;
+  }
+
+  #countClient(history: string | null, change: 1 | -1): void {
+    this.#openCount += change;
+    this.#history.countClient(history, change);
+    if (this.#openCount > 0) this.#member?.others?.announce(this.#history.wantedMs);
   }
 
   async #runningMember(): Promise<StoreMember> {
@@ -91,7 +118,7 @@ export class OpenStore {
       // Another member would start empty, or take the archive away from its successor.
       if (!this.#parts.isDurable || reason.code === "REPLACED") throw reason;
     }
-    this.#starting ??= keepAliveDuring(this.#start());
+    this.#starting ??= this.#start();
     return this.#starting;
   }
 
@@ -99,21 +126,31 @@ export class OpenStore {
     try {
       await this.#released;
       const previous = this.#member;
-      this.#member = await this.#parts.start(previous !== null);
-      if (previous !== null && previous.storeId !== this.#member.storeId) this.#generation++;
+      const historyMs = this.#history.wantedMs;
+      this.#member = await this.#parts.start({ isRestart: previous !== null, historyMs });
+      this.#member.others?.announce(this.#history.wantedMs);
+      if (previous?.hasSameStore?.(this.#seenRevision()) === false) this.#generation++;
       return this.#member;
     } finally {
       this.#starting = null;
     }
   }
 
-  async #leave(): Promise<void> {
-    // A member that a call is starting must be released too. That call reports a failure.
-    while (this.#starting !== null) await this.#starting.catch(() => {});
-    if (--this.#openCount > 0) return;
+  #seenRevision(): number {
+    const current = [...this.#link.observers!].filter(
+      (each) => each.generation === this.#generation,
+    );
+    return Math.max(0, ...current.map(({ revision }) => revision));
+  }
+
+  async #leave(history: string | null): Promise<void> {
+    // A member that is starting must be released too, so the last client waits for it.
+    while (this.#openCount === 1 && this.#starting !== null) await this.#starting.catch(() => {});
+    this.#countClient(history, -1);
+    if (this.#openCount > 0) return;
     const member = this.#member;
     this.#member = null;
-    const released = keepAliveDuring(member?.release());
+    const released = Promise.resolve(member?.release());
     this.#released = released.catch(() => {});
     try {
       await released;

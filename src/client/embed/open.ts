@@ -4,11 +4,11 @@ import { fileURLToPath } from "node:url";
 import { CAIRN_VERSION } from "../../base/version.ts";
 import type { Kv } from "../public/index.ts";
 import { connectStore } from "./connect-store.ts";
-import { checkStoreExists, storeIdOf } from "./directory-identity.ts";
+import { checkStoreExists, rememberStore } from "./directory-identity.ts";
 import { clusterOptions, type OpenOptions, splitOptions } from "./history-option.ts";
 import { type ParsedLocation, parseLocation, type StoreLocation, URL_SCHEME } from "./location.ts";
 import { MemberError } from "./member-error.ts";
-import { OpenStore, type StoreMember } from "./open-store.ts";
+import { OpenStore, type StartRequest, type StoreMember } from "./open-store.ts";
 import { startPrivateMember } from "./private-member.ts";
 import { attachSharedMember } from "./shared-member.ts";
 
@@ -38,7 +38,8 @@ export async function open(location: StoreLocation, options?: OpenOptions): Prom
   const store =
     stores.get(name) ??
     new OpenStore({
-      start: (isRestart) => startMemberFor({ kind, text: name }, isRestart),
+      name: kind === "directory" ? name : "the store",
+      start: (request) => startMemberFor({ kind, text: name }, request),
       isDurable: kind !== "memory",
       onClosed: () => stores.delete(name),
     });
@@ -72,13 +73,18 @@ function realPathOf(path: string): string {
 
 async function startMemberFor(
   { kind, text }: ParsedLocation,
-  isRestart: boolean,
+  request: StartRequest,
 ): Promise<StoreMember> {
+  const { isRestart } = request;
   if (kind !== "directory") {
     return startPrivateMember(kind === "bucket" ? { archive: text } : {}, isRestart);
   }
-  const shared = process.platform === "win32" ? null : await attachSharedMember(text, isRestart);
+  const shared = process.platform === "win32" ? null : await attachSharedMember(text, request);
   if (shared !== null) return shared;
   const member = await startPrivateMember({ dataDir: text }, isRestart);
-  return { ...member, storeId: storeIdOf(text), checkRestart: () => checkStoreExists(text) };
+  return {
+    ...member,
+    hasSameStore: rememberStore(text),
+    checkRestart: () => checkStoreExists(text),
+  };
 }

@@ -14,8 +14,8 @@ export function startPrivateMember(
       embedding: "opened",
       isRestart,
     });
-    await member.ready;
     member.unref();
+    await member.ready;
     return {
       url,
       signal: member.signal,

@@ -1,19 +1,20 @@
 /** Attaches this program to the member of a directory, and starts that member if none is running. */
 import { existsSync, statSync } from "node:fs";
 import { connect, type Socket } from "node:net";
-import { CONTROL_SUFFIX, PROGRAMS_PREFIX } from "../../base/embedding.ts";
+import { CONTROL_LINES, CONTROL_SUFFIX } from "../../base/embedding.ts";
 import { memberPaths } from "../../base/member-paths.ts";
 import { CAIRN_VERSION } from "../../base/version.ts";
 import { pause } from "../../io/index.ts";
 import { warnOnce } from "../index.ts";
 import { clock } from "./clock.ts";
-import { checkStoreExists, ensureDirectory, storeIdOf } from "./directory-identity.ts";
+import { checkStoreExists, ensureDirectory, rememberStore } from "./directory-identity.ts";
 import { installedVersion } from "./executable-path.ts";
 import { MemberError } from "./member-error.ts";
 import { readLines, warningPrinter } from "./member-log.ts";
 import { MemberProcess } from "./member-process.ts";
 import { runOptionsOf } from "./member-settings.ts";
-import type { StoreMember } from "./open-store.ts";
+import type { StartRequest, StoreMember } from "./open-store.ts";
+import { historyLine, OtherPrograms } from "./other-programs.ts";
 import { hasSocket, isWritable, prepareSocket, socketPathsOf } from "./socket-path.ts";
 
 /** A start is repeated if its member is killed, or if another member is just starting or exiting. */
@@ -24,17 +25,18 @@ const SLOW_START_MS = 10_000;
 /** `directory` is a real path. Resolves with null if there is no place for a socket. */
 export async function attachSharedMember(
   directory: string,
-  isRestart: boolean,
+  { isRestart, historyMs }: StartRequest,
 ): Promise<StoreMember | null> {
   const slow = clock.setTimer(SLOW_START_MS, () =>
     warnOnce(`still waiting for the member of ${directory}, which is starting or is suspended`),
   );
+  slow.unref?.();
   try {
     let lastOutcome = "";
     for (let starts = 0; starts < STARTS_MAX; starts++) {
       const paths = socketPathsOf(directory, ensureDirectory(directory));
       for (const path of paths.filter(hasSocket)) {
-        const member = await attach(directory, path);
+        const member = await attach(directory, path, historyMs);
         if (member !== null) return member;
       }
       checkOwner(directory);
@@ -63,6 +65,7 @@ async function start(directory: string, path: string, isRestart: boolean): Promi
   // The warnings arrive through the control socket.
   const options = runOptionsOf({ dataDir: directory, onLog: () => {} }, `unix://${path}`);
   const member = new MemberProcess(options, { embedding: "shared", isRestart });
+  member.unref();
   try {
     await member.ready;
     member.disown();
@@ -85,20 +88,20 @@ function checkOwner(directory: string): void {
 }
 
 /** Resolves with null if no member is listening, or if it exits before it is ready. */
-function attach(directory: string, path: string): Promise<StoreMember | null> {
+function attach(directory: string, path: string, historyMs: number): Promise<StoreMember | null> {
   return new Promise((resolve, reject) => {
     const socket = connect({ path: path + CONTROL_SUFFIX }, () =>
-      socket.write(`${CAIRN_VERSION}\n`),
+      socket.write(`${CAIRN_VERSION}\n${historyLine(historyMs)}`),
     );
+    socket.unref();
     const printWarning = warningPrinter();
-    let programs = 1;
+    const others = new OtherPrograms(socket, historyMs);
     let onLine = (version: string): void => {
       onLine = (line) => {
-        if (line.startsWith(PROGRAMS_PREFIX)) programs = Number(line.slice(PROGRAMS_PREFIX.length));
-        else printWarning(line);
+        if (!others.receive(line)) printWarning(line);
       };
       if (version === CAIRN_VERSION) {
-        resolve({ ...attachedMember(directory, path, socket), isShared: () => programs > 1 });
+        resolve({ ...attachedMember(directory, path, socket), others });
         return;
       }
       socket.destroy();
@@ -123,15 +126,14 @@ function attachedMember(directory: string, path: string, socket: Socket): StoreM
     exit.abort(new MemberError("the member has exited"));
   };
   const closed = new Promise<void>((resolve) => socket.on("close", () => resolve(onExit())));
-  const storeId = storeIdOf(directory);
-  socket.unref();
+  const hasSameStore = rememberStore(directory);
   return {
     url: `unix://${path}`,
     signal: exit.signal,
-    storeId,
+    hasSameStore,
     awaitsReturn: () => true,
     verify() {
-      if (storeIdOf(directory) === storeId) return;
+      if (hasSameStore(0)) return;
       // The member checks its files before it accepts this program again.
       onExit();
       socket.destroy();
@@ -139,7 +141,7 @@ function attachedMember(directory: string, path: string, socket: Socket): StoreM
     checkRestart: () => checkStoreExists(directory),
     release() {
       isReleased = true;
-      socket.write("close\n");
+      socket.write(`${CONTROL_LINES.close}\n`);
       return closed;
     },
   };

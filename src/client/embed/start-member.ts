@@ -36,6 +36,13 @@ export async function startMember(given?: MemberSettings): Promise<LocalMember> 
     : start(settings, port);
 }
 
+/** Returns whether clients or peers may find the member again after a restart. Without peers, it is the only voter. */
+function hasFixedAddress({ port, flags = {} }: MemberSettings): boolean {
+  return (
+    port !== undefined || Object.keys(flags).some((name) => /^(?:listen-|config-file$)/.test(name))
+  );
+}
+
 async function start(settings: MemberSettings, port: number): Promise<LocalMember> {
   const url = `http://127.0.0.1:${port}`;
   const options = runOptionsOf(settings, url);
@@ -43,7 +50,9 @@ async function start(settings: MemberSettings, port: number): Promise<LocalMembe
   // data directory locked for as long as the program runs.
   const { archive, "in-memory": inMemory } = options.flags;
   const code = inMemory === "true" && !archive ? threadCode() : null;
-  const member = code === null ? new MemberProcess(options) : new MemberThread(options, code);
+  const embedding = hasFixedAddress(settings) ? "started" : "private";
+  const member =
+    code === null ? new MemberProcess(options, { embedding }) : new MemberThread(options, code);
   await member.ready;
   const embedded: EmbeddedLink = {
     async locate() {

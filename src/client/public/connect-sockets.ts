@@ -45,7 +45,8 @@ export function connect(
   };
   if (!target.isShared) return connectWith(newStoreClient, target.storeUrls, options);
   const checked = checkArguments(target.storeUrls, options);
-  const connections = sharedConnections.get(target.embedded!) ?? new SharedConnections();
+  const connections =
+    sharedConnections.get(target.embedded!) ?? new SharedConnections(target.embedded!);
   sharedConnections.set(target.embedded!, connections);
   return closeOnAbort(connections.connect(newStoreClient, checked), checked.options);
 }

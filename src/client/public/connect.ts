@@ -133,7 +133,14 @@ export function connectWith(newClient: NewClient, urls: unknown, given?: Connect
 }
 
 export function closeOnAbort(kv: Kv, { signal }: ConnectOptions): Kv {
-  signal?.addEventListener("abort", () => void kv.close(), { once: true });
+  if (signal === undefined || signal.aborted) return kv;
+  const onAbort = (): void => void kv.close();
+  const close = kv.close.bind(kv);
+  signal.addEventListener("abort", onAbort);
+  kv.close = () => {
+    signal.removeEventListener("abort", onAbort);
+    return close();
+  };
   return kv;
 }
 

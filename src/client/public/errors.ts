@@ -257,6 +257,9 @@ const TXN_LIMIT =
   'To raise it, run "cairn ctl --endpoints URL config set max-txn-ops N". ' +
   "An opened directory has its URL in the file member/endpoint";
 
+const RETENTION_HINT =
+  '; it may be older than the retention (the option "history" of open, or auto-compaction-retention)';
+
 const DIAL_FAILURE = /desc = "(?:transport: )?(?:Error while dialing: )?(?:dial tcp )?(.*)"$/s;
 
 /** Returns the reason for a failed connection without gRPC's wrapping. */
@@ -287,8 +290,9 @@ function toKvError(error: EtcdError, isWrite: boolean, signal: AbortSignal | und
     return new KvError("FAILED", error.reason);
   }
   if (error instanceof CompactedHistoryError)
-    return new CompactedError(message, error.oldestRevision);
-  if (message.includes("required revision has been compacted")) return new CompactedError(message);
+    return new CompactedError(message + RETENTION_HINT, error.oldestRevision);
+  if (message.includes("required revision has been compacted"))
+    return new CompactedError(message + RETENTION_HINT);
   if (message === errStoreReplaced.message) return new CompactedError(message);
   if (message === errTooManyOps.message) return new KvError("INVALID", message + TXN_LIMIT);
   if (message === errLeaseNotFound.message) return new LeaseLostError(message);

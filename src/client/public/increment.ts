@@ -59,10 +59,12 @@ export async function increment(
   options: IncrementOptions,
 ): Promise<number> {
   const { clock } = scope.etcd;
-  const { signal, ttl } = options;
+  const { root } = scope;
+  const { ttl } = options;
+  const signal = scope.etcd.signalOf(options.signal);
   const endMs = clock.monotonicMs() + scope.optionsOf(options).timeoutMs!;
   const own: Increment = { amount, ttl, endMs, isSent: false, outcome: null };
-  const counters = countersOfClients.get(scope.etcd) ?? new Map<string, Counter>();
+  const counters = countersOfClients.get(root.etcd) ?? new Map<string, Counter>();
   const name = latin1Text(key);
   const counter = counters.get(name) ?? {
     pending: new Set(),
@@ -70,7 +72,7 @@ export async function increment(
     conflicts: 0,
     lastRead: 0,
   };
-  countersOfClients.set(scope.etcd, counters.set(name, counter));
+  countersOfClients.set(root.etcd, counters.set(name, counter));
   counter.pending.add(own);
   const wake = new AbortController();
   const forget = signal && abortWith(wake, signal);
@@ -86,7 +88,7 @@ export async function increment(
         await pause(clock, backoffDelayMs(polls, 1, POLL_MS_MAX), wake.signal);
       } else {
         // The batch outlives this call's signal and timeout, because it also serves other calls.
-        await Promise.race([sendBatch(scope.root, key, counter), over]);
+        await Promise.race([sendBatch(root, key, counter), over]);
       }
     }
   } finally {

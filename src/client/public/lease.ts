@@ -97,7 +97,7 @@ export class Lease implements Held {
     this.#end(new LeaseLostError("the lease was released"));
     this.#keeper.stop();
     const id = leaseId(this.id);
-    if (!(await tryToRevoke(this.#scope.etcd, id))) this.#scope.revocations.add(id);
+    if (!(await tryToRevoke(this.#scope.root.etcd, id))) this.#scope.revocations.add(id);
   }
 
   [Symbol.asyncDispose](): Promise<void> {

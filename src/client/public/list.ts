@@ -8,8 +8,9 @@ import {
 import { isOpenEnd, type KeyRange, latin1Text, rangeOfPrefix } from "../../base/bytes.ts";
 import { decodeCursor, encodeCursor, rangeAfter } from "./cursor.ts";
 import type { Entry } from "./entry.ts";
-import { KvError } from "./errors.ts";
-import type { CallOptions, Scope } from "./scope.ts";
+import { CompactedError, KvError } from "./errors.ts";
+import type { CallOptions, FollowUpOptions, Scope } from "./scope.ts";
+import { type RestoreMark, readRestoreMark, unchangedRevision } from "./unchanged-range.ts";
 import type { Key } from "./values.ts";
 
 /**
@@ -60,12 +61,16 @@ export interface Page {
   readonly kvs: readonly KeyValue[];
   /** Whether the range has keys after this page. */
   readonly more: boolean;
+  /** Number of keys in this page and after it. */
+  readonly count: number;
 }
 
 const FIRST_PAGE_KEYS = 100;
 const PAGE_KEYS_MAX = 20_000;
 /** Pages grow below this size and shrink above four times as much. */
 const PAGE_BYTES = 512 * 1024;
+/** Maximum number of compactions that may overtake a list between two pages. */
+const STALLS_MAX = 10;
 
 /** `prefix` includes the namespace. */
 export function listingOf(scope: Scope, prefix: Uint8Array, options: ListOptions): Listing {
@@ -88,9 +93,9 @@ export function listingOf(scope: Scope, prefix: Uint8Array, options: ListOptions
       isComplete = true;
       return;
     }
-    for await (const page of pagesOf(scope, range, options)) {
+    for await (const page of (options.at ? pagesOf : latestPagesOf)(scope, range, options)) {
       const finalKv = page.more ? null : page.kvs.at(-1);
-      revision = page.revision;
+      revision ??= page.revision;
       isComplete = page.kvs.length === 0;
       for (const kv of page.kvs) {
         lastKey = kv.key;
@@ -118,10 +123,45 @@ function narrowed(
   return isBelow(key, end) ? { key, range_end: end } : null;
 }
 
-export async function* pagesOf(
+/** Reads the latest revision. If that is compacted meanwhile, it continues at a later one that has the same keys. */
+async function* latestPagesOf(
   scope: Scope,
   range: KeyRange,
   options: ListOptions,
+): AsyncGenerator<Page, void, void> {
+  let { limit = Number.POSITIVE_INFINITY } = options;
+  let at = 0;
+  let last: Page | undefined;
+  let mark: RestoreMark | null = null;
+  for (let stalls = 0; ; stalls++) {
+    try {
+      const rest = { ...options, at, limit, generation: last?.generation };
+      for await (const page of pagesOf(scope, range, rest)) {
+        limit -= page.kvs.length;
+        const hasRemainder = limit > 0 && page.count > page.kvs.length;
+        if (!last && hasRemainder) mark = await readRestoreMark(scope, options);
+        last = page;
+        stalls = 0;
+        yield page;
+      }
+      return;
+    } catch (error) {
+      if (!(error instanceof CompactedError) || !last || !mark || stalls === STALLS_MAX)
+        throw error;
+      const { kvs, revision, count, generation } = last;
+      range = rangeAfter(range, kvs.at(-1)!.key, options.reverse === true);
+      const remainder = { range, revision, count: count - kvs.length, mark };
+      const latest = await unchangedRevision(scope, remainder, { ...options, generation });
+      if (latest === null) throw error;
+      at = latest;
+    }
+  }
+}
+
+export async function* pagesOf(
+  scope: Scope,
+  range: KeyRange,
+  options: ListOptions & FollowUpOptions,
   send = (request: RangeRequestInit, generation: number | undefined) =>
     scope.calls.range(
       { ...request, with_expiry: true },
@@ -129,7 +169,7 @@ export async function* pagesOf(
     ),
 ): AsyncGenerator<Page, void, void> {
   let revision = options.at ?? 0;
-  let generation: number | undefined;
+  let { generation } = options;
   let left = options.limit ?? Number.POSITIVE_INFINITY;
   let pageKeys = FIRST_PAGE_KEYS;
   const { keysOnly: keys_only = false, reverse = false } = options;
@@ -147,9 +187,9 @@ export async function* pagesOf(
       pageKeys = Math.ceil(limit / 10);
       continue;
     }
-    const { header, kvs, more } = page;
+    const { header, kvs, more, count } = page;
     revision ||= header?.revision ?? 0;
-    yield { clusterId: header?.cluster_id ?? 0n, generation, revision, kvs, more };
+    yield { clusterId: header?.cluster_id ?? 0n, generation, revision, kvs, more, count };
     left -= kvs.length;
     if (!more || kvs.length === 0) return;
     range = rangeAfter(range, kvs[kvs.length - 1]!.key, reverse);

@@ -48,7 +48,7 @@ export class Scope {
 
   constructor(etcd: EtcdClient, prefix: Uint8Array, timeoutMs: number, outer: Scope | null = null) {
     this.etcd = etcd;
-    this.calls = outer?.calls ?? callsOf(etcd, publicError);
+    this.calls = outer?.etcd === etcd ? outer.calls : callsOf(etcd, publicError);
     this.revocations = outer?.revocations ?? new Revocations(etcd);
     this.prefix = prefix;
     this.timeoutMs = timeoutMs;
@@ -101,7 +101,7 @@ export class Scope {
   async close(): Promise<void> {
     this.#isClosed = true;
     await Promise.all(Array.from(this.#held, (held) => held.release()));
-    if (this.#outer === null) this.etcd.close();
+    if (this.etcd !== this.#outer?.etcd) this.etcd.close();
   }
 
   keyOf(key: Key): Uint8Array {

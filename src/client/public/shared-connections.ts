@@ -4,6 +4,8 @@
  */
 import { EMPTY_BYTES } from "../../base/bytes.ts";
 import type { EtcdClient } from "../etcd-client.ts";
+import type { EmbeddedLink } from "../options.ts";
+import { BorrowedClient } from "./borrowed-client.ts";
 import type { CheckedArguments, NewClient } from "./connect.ts";
 import { Kv } from "./kv.ts";
 import { Scope } from "./scope.ts";
@@ -20,6 +22,11 @@ interface Connection {
 
 export class SharedConnections {
   readonly #connections = new Map<string, Connection>();
+  readonly #link: EmbeddedLink;
+
+  constructor(link: EmbeddedLink) {
+    this.#link = link;
+  }
 
   connect(newClient: NewClient, { settings, options }: CheckedArguments): Kv {
     const { user, token, idempotencyKeys } = settings;
@@ -29,8 +36,9 @@ export class SharedConnections {
       this.#connections.get(key) ??
       newConnection((onConnectionChange) => newClient({ ...settings, onConnectionChange }));
     const { root, reporters } = connection;
-    const kv = new Kv(root.etcd, options, root);
+    const kv = new Kv(new BorrowedClient(root.etcd), options, root);
     this.#connections.set(key, connection);
+    this.#link.observers?.add(root.etcd.observed!);
     connection.clientCount++;
     const report = settings.onConnectionChange!;
     if (options.onConnection !== undefined) {
@@ -44,6 +52,7 @@ export class SharedConnections {
         reporters.delete(report);
         if (--connection.clientCount > 0) return undefined;
         this.#connections.delete(key);
+        this.#link.observers?.delete(root.etcd.observed!);
         return root.close();
       });
       return closed;

@@ -131,7 +131,7 @@ export class WriteLeases implements LeaseCalls {
 
   /** After a failed attempt, the leases that certainly exist are left to the client's background revocations. */
   async #revokeAll(ids: readonly bigint[]): Promise<void> {
-    const { etcd, revocations } = this.#scope;
+    const { etcd, revocations } = this.#scope.root;
     const sent = ids.filter((id) => this.#states.has(id));
     let isUnavailable = false;
     await forAll(sent, async (id) => {

@@ -1,7 +1,7 @@
 /** Starts the archive of a running member, as --archive asks for it. */
 
 import { AccessCheck, type ArchiveFiles } from "../../archive/index.ts";
-import { isOpened } from "../../base/embedding.ts";
+import { endsWithClients } from "../../base/embedding.ts";
 import type { MemberOptions } from "../../server/index.ts";
 import { type ArchivedStart, Takeover } from "../data/take-over.ts";
 import type { Environment } from "../platform.ts";
@@ -96,7 +96,7 @@ export class MemberArchive {
       source: feed,
       // A new leader extends all leases by an election timeout, which would add up over the runs of a script.
       start:
-        isOpened(member.options.embedding) && start.idleMs
+        endsWithClients(member.options.embedding) && start.idleMs
           ? { ...start, idleMs: start.idleMs + config["election-timeout"] }
           : start,
       disk,
@@ -141,9 +141,9 @@ export class MemberArchive {
       isCaughtUp: () => archiver.isCaughtUp(),
       stop: async (idleMs, untilMs) => {
         place.stop();
-        // The only client of an opened store is its program, which has ended or closed it.
+        // The only client of such a member is its program, which has ended or closed it.
         const isIdle =
-          isOpened(member.options.embedding) ||
+          endsWithClients(member.options.embedding) ||
           (mayScaleToZero && idleMs >= Math.min(IDLE_MS, idleExitMs || IDLE_MS));
         if (sleeper !== null)
           return sleeper.stop((isLast) => stop(isIdle, untilMs, isLast), untilMs);

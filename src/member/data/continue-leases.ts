@@ -1,5 +1,5 @@
 /**
- * Lets the leases of a store that programs `open` run on between its members, and ends those that have expired before
+ * Lets the leases of an embedded store run on between its members, and ends those that have expired before
  * the first call is served. A bucket has no file for this, but its stop record tells for how long it was closed.
  */
 import { pause } from "../../io/index.ts";

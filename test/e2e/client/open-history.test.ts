@@ -7,7 +7,7 @@ import { open } from "../../../src/client/embed/main.ts";
 import { describeLong, longTest } from "../../support/long-test.ts";
 import { testWithProgram } from "../../support/other-program.ts";
 import { until } from "../../support/until.ts";
-import { createProject, startProgram } from "../../support/user-project.ts";
+import { createProject, membersOf, startProgram } from "../../support/user-project.ts";
 import { BUCKET, startS3 } from "../archive/s3-server.ts";
 
 const RETENTION = "auto-compaction-retention";
@@ -57,29 +57,83 @@ test("a directory remembers its history, only a shorter one warns, and the store
   expect(sizes.reduce((sum, size) => sum + size)).toBeLessThan(2_000_000);
 });
 
-longTest("a history is not shortened while another program is attached", async () => {
+/** Starts a program that keeps the store open until `stop` is called. */
+async function startWorker(store, options) {
+  const body = `const store = await open(${JSON.stringify(store)}, ${JSON.stringify(options)});
+    console.log("open"); await process.stdin.toArray(); await store.close();`;
+  const worker = startProgram(project, "http://127.0.0.1:1", body);
+  await until(() => worker.lines.length > 0);
+  const stop = async () => {
+    worker.child.stdin.end();
+    expect(await worker.exited, worker.errors).toBe(0);
+    return worker.errors;
+  };
+  return { stop };
+}
+
+longTest("a history is only shortened to what all other programs have asked for", async () => {
   const store = join(project, "shared");
   await using kv = await open(store, { history: "1h" });
-  const other = startProgram(
-    project,
-    store,
-    `await open(${JSON.stringify(store)}, { history: "1m" }).catch((error) => console.log(error.name));
-    process.stdin.on("end", () => kv.close()).resume();`,
-  );
-  await until(() => other.lines.length > 0);
-  expect(other.lines).toEqual(["MemberError"]);
-  await expect(open(store, { history: "1m" })).rejects.toThrow("from 1h to 1m while another");
+  await kv.put("a", "1");
+  const worker = await startWorker(store, { history: "10m" });
+  expect(await retentionAfter(store)).toBe("1h");
+  expect(await retentionAfter(store, { history: "1m" })).toBe("1h");
   expect(await retentionAfter(store, { history: "2h" })).toBe("2h");
-  other.child.stdin.end();
-  await other.exited;
-  await kv.get("a");
+  expect(await retentionAfter(store, { history: "1m" })).toBe("2h");
+  expect(await retentionAfter(store, { history: "10m" })).toBe("10m");
+  expect(warnings()).toEqual([
+    expect.stringContaining("not set to 1m: another program"),
+    expect.stringContaining("shortened from 2h to 10m"),
+  ]);
+  expect(await worker.stop()).toContain("not set to 10m");
   expect(await retentionAfter(store, { history: "1m" })).toBe("1m");
+});
+
+longTest(
+  "a program without the option keeps its history, even while it has no member",
+  async () => {
+    const store = join(project, "unlimited");
+    const server = await startWorker(store, {});
+    await startProgram(project, store, 'await kv.put("a", "1");').exited;
+    expect(await retentionAfter(store, { history: "1h" })).toBe("");
+    process.kill(membersOf(store)[0], "SIGKILL");
+    for (let run = 0; run < 2; run++)
+      expect(await retentionAfter(store, { history: "1h" })).toBe("");
+    await server.stop();
+    expect(await retentionAfter(store, { history: "1h" })).toBe("1h");
+    expect(warnings().at(-1)).toContain("from unlimited to 1h");
+  },
+);
+
+longTest("a store without writes accepts the values of several workers silently", async () => {
+  const store = join(project, "workers");
+  const workers = await Promise.all(
+    ["1h", "1m", "1h", undefined].map((history) => startWorker(store, { history })),
+  );
+  expect(await retentionAfter(store, { history: "5s" })).toBe("5s");
+  expect(await Promise.all(workers.map(({ stop }) => stop()))).toEqual(["", "", "", ""]);
+  expect(warnings()).toEqual([]);
+});
+
+longTest("a user without the permission gets a client and one warning", async () => {
+  const store = join(project, "users");
+  await using kv = await open(store, { history: "1h" });
+  for (const name of ["root", "ann"]) await kv.etcd.userAdd({ name, password: "secret" });
+  await kv.etcd.userGrantRole({ user: "root", role: "root" });
+  await kv.etcd.authEnable({});
+  const options = { user: "ann", password: "secret", history: "2h" };
+  for (let run = 0; run < 2; run++) await (await open(store, options)).close();
+  expect(warnings().filter((text) => text.includes("history"))).toEqual([
+    expect.stringContaining("permission denied"),
+  ]);
+  expect(await retentionAfter(store, { user: "root", password: "secret" })).toBe("1h");
 });
 
 longTest(
   "a history replaces a number of revisions, and old versions are then removed",
   async () => {
     await using kv = await open(":memory:");
+    await kv.put("a", "first");
     await kv.etcd.settingSet({ name: "auto-compaction-mode", value: "revision" });
     await kv.etcd.settingSet({ name: RETENTION, value: "1000" });
     expect(await retentionAfter(":memory:", { history: "1s" })).toBe("1s");

@@ -1,6 +1,7 @@
 // What a program that embeds a member meets in cron jobs, services and containers.
 import { afterAll, beforeAll, expect, spyOn, test } from "bun:test";
-import { cpSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
+import { getEventListeners } from "node:events";
+import { cpSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { CAIRN_VERSION } from "../../../src/base/version.ts";
 import { startMember } from "../../../src/client/embed/index.ts";
@@ -47,13 +48,108 @@ describeLong("the life of an embedded member", () => {
     expect((await kv.etcd.leaseTimeToLive({ ID })).TTL).toBeWithin(3000, 3598);
   });
 
+  test.each(["dataDir", "archive"])(
+    "a lease expires between the runs of startMember with %s",
+    async (name) => {
+      const settings = { [name]: join(project, `runs-${name}`) };
+      const first = await startMember(settings);
+      const { etcd } = first.connect();
+      for (const TTL of [3, 3600])
+        await etcd.put({ key: `${TTL}`, lease: (await etcd.leaseGrant({ TTL })).ID });
+      await first.stop();
+      await untilTime(Date.now() + 4000);
+      await using second = await startMember(settings);
+      expect((await second.connect().getMany(["3", "3600"])).map(Boolean)).toEqual([false, true]);
+    },
+  );
+
+  test("aborting a client cancels its own calls and streams, and no others", async () => {
+    const store = join(project, "aborted");
+    const end = new AbortController();
+    await using other = await open(store);
+    const kv = await open(store, { signal: end.signal });
+    const stream = kv.etcd.watch([{ create_request: { key: "quiet" } }]);
+    await stream.next();
+    const own = [
+      kv.increment("n", 10),
+      kv.put("a", ""),
+      kv.namespace("t/").put("a", ""),
+      stream.next(),
+    ];
+    const foreign = [other.increment("n"), other.put("b", "")];
+    end.abort();
+    const outcomes = await Promise.allSettled(own);
+    expect(outcomes.map(({ reason }) => reason?.code)).toEqual(own.map(() => "CANCELED"));
+    await expect(kv.etcd.put({ key: "a" })).rejects.toMatchObject({ code: "CANCELED" });
+    expect((await Promise.all(foreign))[0]).toBe(1);
+    expect(await other.count("")).toBe(2);
+  });
+
+  test("open gives up on a suspended member, and leaves nothing behind", async () => {
+    const store = join(project, "suspended");
+    const { signal } = new AbortController();
+    const kv = await open(store, { signal, history: "1h" });
+    const [member] = membersOf(store);
+    process.kill(member, "SIGSTOP");
+    const code = `import { open } from "cairn-kv";
+      for (const options of [{ signal: AbortSignal.timeout(100) }, { timeout: 100 }]) {
+        await open("suspended", options).catch((error) => console.log(error.code));
+      }`;
+    const output = await run([], code);
+    const aborted = await open(store, { signal: AbortSignal.abort() });
+    process.kill(member, "SIGCONT");
+    expect(output).toBe("CANCELED\nTIMEOUT");
+    await expect(aborted.get("a")).rejects.toMatchObject({ code: "CANCELED" });
+    await kv.close();
+    expect(getEventListeners(signal, "abort")).toEqual([]);
+  });
+
+  test.each([
+    ["chmod -R go-rwx . && cp -al . ../links && find . -exec touch {} +", 149],
+    ["cp -a $PWD.closed/. .", "COMPACTED"],
+    ["cp -a $PWD.live/. .", "COMPACTED"],
+  ])("after a crash and `%s`, a list ends with %p", async (command, outcome) => {
+    const store = join(project, crypto.randomUUID());
+    const shell = (text) =>
+      expect(Bun.spawnSync(["sh", "-c", text], { cwd: store }).success).toBe(true);
+    const fill = (kv) => Promise.all(Array.from({ length: 150 }, (_, at) => kv.put(`k/${at}`, "")));
+    await (await open(store)).close();
+    shell("cp -a . $PWD.closed");
+    await using kv = await open(store, { timeout: "1m" });
+    const [member] = membersOf(store);
+    shell(`kill -STOP ${member} && cp -a . $PWD.live && kill -CONT ${member}`);
+    await fill(kv);
+    const list = kv.list("k/");
+    await list.next();
+    process.kill(member, "SIGKILL");
+    await untilStopped(store);
+    shell(command);
+    await fill(kv);
+    expect(
+      await Array.fromAsync(list).then(
+        ({ length }) => length,
+        ({ code }) => code,
+      ),
+    ).toBe(outcome);
+  });
+
+  test("a call starts no member in a store that is being removed", async () => {
+    const store = join(project, "half");
+    await using kv = await open(store);
+    rmSync(join(store, "member", "wal", "lock"));
+    await untilStopped(store);
+    const files = readdirSync(store, { recursive: true });
+    await expect(kv.get("a")).rejects.toThrow("removed or moved");
+    expect(readdirSync(store, { recursive: true })).toEqual(files);
+  });
+
   test("a lease that a server has renewed in between does not expire early", async () => {
     const store = join(project, "served");
     const first = await open(store);
     const { ID } = await first.etcd.leaseGrant({ TTL: 3600 });
     await first.close();
     await untilTime(Date.now() + 3000);
-    await (await startMember({ dataDir: store })).stop();
+    await (await startMember({ dataDir: store, flags: { "listen-metrics-urls": "" } })).stop();
     const openedMs = Date.now();
     await using kv = await open(store);
     const { TTL } = await kv.etcd.leaseTimeToLive({ ID });

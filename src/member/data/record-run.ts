@@ -1,0 +1,23 @@
+import { existsSync, readFileSync, renameSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { formatRuns, parseRuns, RUNS_FILE } from "../../base/member-runs.ts";
+import type { Member } from "../../server/index.ts";
+
+/** A member that restarts within its process keeps its programs, and so continues its run. */
+let runId: string | null = null;
+
+/** Adds a member to the list of runs. The file is not synced, because a power failure ends its readers too. */
+export function recordRun({ node, state, options }: Member): void {
+  const path = join(options.dataDirectory, RUNS_FILE);
+  runId ??= crypto.getRandomValues(new Uint8Array(8)).toHex();
+  try {
+    const runs = parseRuns(existsSync(path) ? readFileSync(path, "latin1") : "");
+    if (runs.at(-1)?.id === runId) return;
+    runs.push({ id: runId, term: node.term(), revision: state.store.revision() });
+    writeFileSync(`${path}.next`, formatRuns(runs), { mode: 0o600 });
+    renameSync(`${path}.next`, path);
+  } catch (error) {
+    // A store on a full disk must still open. Its programs take this run for a part of the previous one.
+    options.logger.info("failed to record the start of this member", { error: String(error) });
+  }
+}
