@@ -1,8 +1,9 @@
 /** Definitions that the npm package shares with the members that it starts. They are not a public interface. */
 
 /**
- * How a program runs its member: with `startMember` or `startCluster` at a fixed address ("started"), with `startMember`
- * on a free port ("private"), with `open` for itself ("opened"), or with `open` together with other programs ("shared").
+ * How a program runs its member: with `startMember` or `startCluster` at a fixed address ("started"), with
+ * `startMember` on a free port ("private"), with `open` for itself ("opened"), or with `open` together with other
+ * programs ("shared").
  */
 export type Embedding = "started" | "private" | "opened" | "shared";
 

@@ -1,6 +1,6 @@
 /**
  * The list of the latest members that `open` has run in a directory. It tells a program whether the next member
- * continues the store that it knows, or a restored copy. File times cannot, because `chmod` and `touch` change them too.
+ * continues the store that it knows, or a restored copy. File times cannot, because `touch` changes them too.
  */
 
 export const RUNS_FILE = "member/runs";

@@ -4,16 +4,18 @@
  * The lock of the database decides which process may use the directory. A second lock beside the sockets keeps the
  * members that programs start at the same moment from replacing each other's sockets. So a member that holds the second
  * lock but cannot get the first one knows at once that the directory is in use by a process that it cannot share with.
+ * The file of the second lock also passes `WantedHistories` on to the next member.
  */
 import { once } from "node:events";
-import { existsSync, promises, rmSync, writeFileSync } from "node:fs";
+import { existsSync, promises, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { createServer } from "node:net";
 import { join } from "node:path";
+import { utf8 } from "../../base/bytes.ts";
 import { CONTROL_SUFFIX, ENDPOINT_FILE } from "../../base/embedding.ts";
 import { memberPaths } from "../../base/member-paths.ts";
 import { BunClock, BunDisk, type OwnerRecord } from "../../io/bun/index.ts";
 import type { RootLogger } from "../../io/bun/log/index.ts";
-import { poll } from "../../io/index.ts";
+import { DiskError, type DiskFile, poll } from "../../io/index.ts";
 import type { RunningMember } from "../../member/index.ts";
 import type { Config } from "../../member/settings/index.ts";
 import { logLockPath } from "../../wal/index.ts";
@@ -55,7 +57,7 @@ export class SharedHost {
   /** Like `runMember`. Returns `EXIT_OK` if another member has the sockets. */
   async run(config: Config, log: RootLogger): Promise<number> {
     const url = config["listen-client-urls"][0]!;
-    if (!(await this.#listen(url.slice("unix://".length)))) return EXIT_OK;
+    if (!(await this.#listen(url.slice("unix://".length), config))) return EXIT_OK;
     const status = await runMember(config, log, undefined, {
       files: this.#files,
       opened: (running, owner) => {
@@ -87,13 +89,18 @@ export class SharedHost {
     return status;
   }
 
-  async #listen(clientPath: string): Promise<boolean> {
+  async #listen(clientPath: string, config: Config): Promise<boolean> {
     const controlPath = clientPath + CONTROL_SUFFIX;
     const lock = new BunDisk().open(`${clientPath}.lock`, { create: true });
     if (!lock.tryLock() || !lock.isCurrent()) return false;
     this.#socketFiles = [clientPath, controlPath, lock.path];
+    const { histories } = this.#programs;
+    histories.restore(readFileSync(lock.path, "utf8"), (text) => overwrite(lock, text));
     process.on("exit", () => {
-      if (lock.isCurrent()) for (const path of this.#socketFiles) rmSync(path, { force: true });
+      if (!lock.isCurrent()) return;
+      for (const path of [clientPath, controlPath]) rmSync(path, { force: true });
+      const isStillOpen = !histories.isEmpty && existsSync(logLockPath(config["wal-dir"]));
+      if (!isStillOpen) rmSync(lock.path, { force: true });
     });
     rmSync(controlPath, { force: true });
     const server = createServer((socket) => this.#programs.accept(socket));
@@ -135,5 +142,16 @@ export class SharedHost {
     this.#exitIfDataIsGone();
     this.#isStopping = true;
     void this.#running!.stop(STOP_GRACE_MS).then(() => process.exit(EXIT_OK));
+  }
+}
+
+function overwrite(file: DiskFile, text: string): void {
+  const bytes = utf8(text);
+  try {
+    file.writeAt(bytes, 0, bytes.length, 0);
+    file.truncate(bytes.length);
+  } catch (error) {
+    // A full /tmp must not stop the store.
+    if (!(error instanceof DiskError)) throw error;
   }
 }

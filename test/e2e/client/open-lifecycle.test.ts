@@ -111,7 +111,7 @@ describeLong("the life of an embedded member", () => {
   ])("after a crash and `%s`, a list ends with %p", async (command, outcome) => {
     const store = join(project, crypto.randomUUID());
     const shell = (text) =>
-      expect(Bun.spawnSync(["sh", "-c", text], { cwd: store }).success).toBe(true);
+      expect(Bun.spawnSync(["sh", "-c", text], { cwd: store }).stderr.toString()).toBe("");
     const fill = (kv) => Promise.all(Array.from({ length: 150 }, (_, at) => kv.put(`k/${at}`, "")));
     await (await open(store)).close();
     shell("cp -a . $PWD.closed");
