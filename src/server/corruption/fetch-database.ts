@@ -5,6 +5,7 @@
  */
 import { backoffDelayMs } from "../../base/backoff-delay.ts";
 import { beforeEachStep } from "../../base/budget.ts";
+import { EMPTY_BYTES } from "../../base/bytes.ts";
 import { isCorruption } from "../../database/index.ts";
 import {
   type Clock,
@@ -21,6 +22,7 @@ import { type VerifiedDatabase, verifyDatabase } from "../install/verify-databas
 import { discardLostCommitOfCopy, findMissingWrites } from "../start/lost-commit.ts";
 import { copyFile } from "./copy-chunks.ts";
 import { type DownloadParts, downloadDatabase } from "./download-database.ts";
+import { BEGIN_REQUEST } from "./repair-messages.ts";
 
 const RETRY_MS = 500;
 const ARCHIVE_RETRY_MS_MAX = 30_000;
@@ -72,6 +74,10 @@ export async function fetchDatabase(parts: FetchParts): Promise<VerifiedDatabase
     if (round > 0) await pause(clock, RETRY_MS);
     if (isCancelled()) return null;
     const indexMin = parts.indexMin(round);
+    // Unless the leader keeps its log during the download, a snapshot would have to follow the copy.
+    for (const peer of parts.peers) {
+      parts.transport.request(peer, BEGIN_REQUEST, EMPTY_BYTES, RETRY_MS, () => {});
+    }
     for (const source of sources) {
       if (clock.monotonicMs() < source.dueMs) continue;
       const { name, fields } = source;

@@ -1,9 +1,11 @@
 /**
  * Requests with which a member fetches the database of a peer. All numbers are little-endian u64.
  *
+ *   database-begin  nothing; sent to all peers        →  nothing; a leader keeps its log for the sender
  *   database-open   lowest acceptable applied index   →  id of the copy, its size
  *   database-read   id of the copy, offset            →  up to CHUNK_BYTES of the copy
  */
+export const BEGIN_REQUEST = "database-begin";
 export const OPEN_REQUEST = "database-open";
 export const READ_REQUEST = "database-read";
 export const CHUNK_BYTES = 256 * 1024;

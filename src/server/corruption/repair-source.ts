@@ -3,7 +3,7 @@
  * without a leader, because every applied state is committed. Each peer reads one copy at a time.
  */
 import { AlarmType } from "../../api/index.ts";
-import { utf8 } from "../../base/bytes.ts";
+import { EMPTY_BYTES, utf8 } from "../../base/bytes.ts";
 import type { Database, DatabaseSnapshot } from "../../database/index.ts";
 import type { Background, Clock, Logger, Timer } from "../../io/index.ts";
 import type { PeerAnswer } from "../../peer/index.ts";
@@ -12,6 +12,7 @@ import type { DatabaseCommitter } from "../background/database-committer.ts";
 import type { PeerRequests } from "../requests/peer-requests.ts";
 import type { CorruptionGuard } from "./corruption-guard.ts";
 import {
+  BEGIN_REQUEST,
   CHUNK_BYTES,
   decodeNumbers,
   encodeNumbers,
@@ -32,6 +33,8 @@ export interface RepairSourceParts {
   readonly alarms: Pick<Alarms, "list">;
   readonly memberId: bigint;
   readonly peerRequests: PeerRequests;
+  /** Called when a member begins to fetch a copy from any of its peers. */
+  readonly onRepair: (member: bigint) => void;
   readonly background: Background;
   readonly clock: Clock;
   readonly logger: Logger;
@@ -55,6 +58,10 @@ export class RepairSource {
 
   constructor(parts: RepairSourceParts) {
     this.#parts = parts;
+    parts.peerRequests.register(BEGIN_REQUEST, (from, _body, respond) => {
+      parts.onRepair(from);
+      respond({ status: 0, body: EMPTY_BYTES });
+    });
     parts.peerRequests.register(OPEN_REQUEST, (from, body, respond) => {
       this.#open(from, decodeNumbers(body, 1), respond);
     });

@@ -166,6 +166,7 @@ export function buildUpkeep(options: MemberOptions, core: CoreParts, parts: Part
   parts.add(scrubber);
   parts.add(
     new RepairSource({
+      onRepair: (member) => node.raft.reportRepair(member),
       database,
       committer,
       corruption: core.corruption,
