@@ -1,6 +1,7 @@
 /** Runs a few slow jobs at once. The others wait in their order. */
 export class Turns {
   #free: number;
+  #isStarting = false;
   readonly #waiting: Job[] = [];
 
   constructor(atOnceMax: number) {
@@ -13,17 +14,28 @@ export class Turns {
 
   /** Runs the job now or later. The job calls `end` once, when it is done. */
   take(job: Job): void {
-    if (this.#free === 0) {
-      this.#waiting.push(job);
-      return;
-    }
-    this.#free--;
-    job(() => {
-      this.#free++;
-      const next = this.#waiting.shift();
-      if (next !== undefined) this.take(next);
-    });
+    this.#waiting.push(job);
+    this.#startWaiting();
   }
+
+  /** Uses a loop, because thousands of jobs that end at once would overflow the stack. */
+  #startWaiting(): void {
+    if (this.#isStarting) return;
+    this.#isStarting = true;
+    try {
+      while (this.#free > 0 && this.#waiting.length > 0) {
+        this.#free--;
+        this.#waiting.shift()!(this.#end);
+      }
+    } finally {
+      this.#isStarting = false;
+    }
+  }
+
+  readonly #end = (): void => {
+    this.#free++;
+    this.#startWaiting();
+  };
 }
 
 type Job = (end: () => void) => void;

@@ -62,7 +62,9 @@ export class Users {
       if (credentials === undefined) {
         return await act(contextOf(info, bareToken(given) || null, { user: null }));
       }
-      return await act(contextOf(info, null, { user: await this.#verify(info, credentials) }));
+      return await act(
+        contextOf(info, null, { user: await this.#verify(info, credentials, request) }),
+      );
     } catch (error) {
       if (!UNKNOWN_CALLER.includes(error as EtcdError)) throw error;
       const text = error === errUserEmpty ? "a user name and password are required" : `${error}`;
@@ -73,7 +75,11 @@ export class Users {
   }
 
   /** Returns null while authentication is off. */
-  async #verify(info: ConnectionInfo, credentials: string): Promise<VerifiedUser | null> {
+  async #verify(
+    info: ConnectionInfo,
+    credentials: string,
+    request: Request,
+  ): Promise<VerifiedUser | null> {
     const digest = await digestOf(credentials);
     const known = this.#verified.get(digest);
     if (known !== undefined) {
@@ -81,7 +87,7 @@ export class Users {
       if (this.#parts.policy.refuseAnonymous(context) === null) return known;
       this.#verified.delete(digest);
     }
-    const user = await this.#logIn(info, credentials);
+    const user = await this.#logIn(info, credentials, request.signal);
     if (user !== null) this.#verified.set(digest, user);
     if (this.#verified.size > VERIFIED_MAX) {
       this.#verified.delete(this.#verified.keys().next().value!);
@@ -90,14 +96,18 @@ export class Users {
   }
 
   /** Logs in like any other client, with the same limits and audit line. The token only serves to begin the login. */
-  async #logIn(info: ConnectionInfo, credentials: string): Promise<VerifiedUser | null> {
+  async #logIn(
+    info: ConnectionInfo,
+    credentials: string,
+    signal: AbortSignal,
+  ): Promise<VerifiedUser | null> {
     const [, name, password] = /^([^:]*):(.*)$/s.exec(utf8Text(base64Bytes(credentials))) ?? [];
     if (name === undefined) throw errAuthFailed;
     const { auth } = pacedClient(this.#parts, contextOf(info, null, undefined));
     const login: Login = { user: null };
     try {
       for (let logins = 0; logins < LOGINS_MAX && login.user === null; logins++) {
-        const { token } = await auth.authenticate({ name, password });
+        const { token } = await auth.authenticate({ name, password }, { signal });
         this.#parts.policy.refuseAnonymous(contextOf(info, token, login));
       }
     } catch (error) {

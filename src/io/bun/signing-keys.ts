@@ -12,10 +12,6 @@ import {
   verify,
 } from "node:crypto";
 import { tidyPem } from "../../base/pem.ts";
-import { Turns } from "../../base/turns.ts";
-
-/** Most signatures at once, because the log's sync needs a thread, too. */
-const SIGNATURES_MAX = 2;
 
 export interface SigningMethod {
   readonly family: "RSA" | "ECDSA" | "Ed25519" | "HMAC";
@@ -99,7 +95,6 @@ class KeyPair implements SigningKeys {
   readonly #method: SigningMethod;
   readonly #signing: KeyObject | null;
   readonly #verifying: KeyObject;
-  readonly #turns = new Turns(SIGNATURES_MAX);
 
   constructor(method: SigningMethod, signing: KeyObject | null, verifying: KeyObject) {
     this.#method = method;
@@ -113,12 +108,9 @@ class KeyPair implements SigningKeys {
 
   sign(data: Uint8Array, done: (signature: Uint8Array) => void): void {
     const { hash, options } = this.#method;
-    this.#turns.take((end) => {
-      sign(hash, data, { ...options, key: this.#signing! }, (error, signature) => {
-        end();
-        if (error !== null) throw error;
-        done(signature);
-      });
+    sign(hash, data, { ...options, key: this.#signing! }, (error, signature) => {
+      if (error !== null) throw error;
+      done(signature);
     });
   }
 

@@ -48,6 +48,10 @@ export class AuthLists {
     const pieces = [encoded(encode, { header, ...responseOf([]) })];
     let next = 0;
     const step = (): boolean => {
+      if (call.aborted) {
+        call.fail(errContextCanceled);
+        return false;
+      }
       do {
         const piece = encoded(encode, responseOf(items.slice(next, next + PIECE_ITEMS)));
         pieces.push(piece);

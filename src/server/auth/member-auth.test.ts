@@ -77,7 +77,7 @@ describe("while authentication is on", () => {
       abort((call) => auth.authenticate({ name: "ann", password: "word" }, call)),
       abort((call) => auth.authenticate({ name: "ann", password: "bad" }, call)),
       abort((call) => auth.userAdd(user, call)),
-    ]).toEqual([errContextCanceled, errAuthFailed, errContextCanceled]);
+    ]).toEqual([errContextCanceled, errContextCanceled, errContextCanceled]);
     expect(world.member.state.auth.user("bob")).toBeUndefined();
   });
 

@@ -68,6 +68,7 @@ import {
   type UnaryCall,
 } from "../../api/index.ts";
 import { base64Text, utf8 } from "../../base/bytes.ts";
+import { Turns } from "../../base/turns.ts";
 import type { Background } from "../../io/index.ts";
 import type { Store } from "../../mvcc/index.ts";
 import {
@@ -90,6 +91,9 @@ import type { Proposer } from "../requests/proposer.ts";
 import { AuthLists } from "./auth-lists.ts";
 import { GrantLimit } from "./grant-limit.ts";
 import { PASSWORD_BYTES_MAX, type Passwords } from "./passwords.ts";
+
+/** Maximum number of tokens that are signed at once, because the log's sync needs a thread too. */
+const SIGNATURES_MAX = 2;
 
 export interface MemberAuthParts {
   readonly auth: AuthStore;
@@ -115,6 +119,7 @@ const LOGIN_CHARS_MAX = 8192;
 type Encode<Request> = (writer: ProtoWriter, request: Request) => void;
 
 export class MemberAuth implements AuthService {
+  readonly #signatures = new Turns(SIGNATURES_MAX);
   readonly #parts: MemberAuthParts;
   readonly #lists: AuthLists;
   readonly #roleLimit: GrantLimit;
@@ -151,6 +156,7 @@ export class MemberAuth implements AuthService {
   authenticate(request: AuthenticateRequest, call: UnaryCall<AuthenticateResponseInit>): void {
     this.#parts.reads.wait((failure) => {
       if (failure !== null) call.fail(failure);
+      else if (call.aborted) call.fail(errContextCanceled);
       else this.#checkPassword(request, call);
     });
   }
@@ -176,8 +182,9 @@ export class MemberAuth implements AuthService {
     }
     const identity = { userName: name, authRevision: auth.revision() };
     const address = call.context.peerAddress;
-    const isTaken = passwords.check(name, user, password, address, (isRight) => {
-      if (!isRight) call.fail(errAuthFailed);
+    const isTaken = passwords.check(name, user, password, address, call, (isRight) => {
+      if (isRight === null) call.fail(errContextCanceled);
+      else if (!isRight) call.fail(errAuthFailed);
       // The password may have changed during its check, and a signed token vouches for the current one.
       else if (identity.authRevision !== auth.revision()) this.#checkPassword(request, call);
       else this.#giveToken(request, identity, call);
@@ -195,12 +202,28 @@ export class MemberAuth implements AuthService {
     call: UnaryCall<AuthenticateResponseInit>,
   ): void {
     const { tokens } = this.#parts;
-    tokens.create(identity, (token) => {
+    this.#createToken(identity, call, (token) => {
       if (call.aborted) call.fail(errContextCanceled);
       else if (token instanceof EtcdError) call.fail(token);
       else if (tokens.shared === null) call.succeed({ header: this.#header(), token });
       else if (this.#parts.corruption.servesReads) this.#keepToken(token, identity, call);
       else this.#shareToken(token, request, identity, call);
+    });
+  }
+
+  /** Signatures take milliseconds, so a burst of logins waits here, where those without a caller are dropped. */
+  #createToken(
+    identity: Identity,
+    call: UnaryCall<never>,
+    done: (token: string | EtcdError) => void,
+  ): void {
+    this.#signatures.take((end) => {
+      const finish = (token: string | EtcdError): void => {
+        end();
+        done(token);
+      };
+      if (call.aborted) finish(errContextCanceled);
+      else this.#parts.tokens.create(identity, finish);
     });
   }
 
@@ -421,6 +444,7 @@ export class MemberAuth implements AuthService {
     reads.wait((failure) => {
       const problem = failure ?? access.refuse(call.context, need);
       if (problem !== null) call.fail(problem);
+      else if (call.aborted) call.fail(errContextCanceled);
       else serve();
     });
   }

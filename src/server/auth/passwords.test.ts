@@ -26,10 +26,10 @@ function open() {
     },
   });
   const answers: boolean[] = [];
-  const login = (password: string, address = "thief") =>
-    passwords.check("ann", ANN, password, address, (isRight) => answers.push(isRight));
+  const login = (password: string, address = "thief", call = { aborted: false }) =>
+    passwords.check("ann", ANN, password, address, call, (isRight) => answers.push(isRight));
   const invent = (name: string, address: string) =>
-    passwords.check(name, undefined, "guess", address, () => {});
+    passwords.check(name, undefined, "guess", address, { aborted: false }, () => {});
   return { clock, verified, answers, login, invent };
 }
 
@@ -110,4 +110,17 @@ test("attempts with the empty password delay no login", () => {
     clock.advance(50);
   }
   expect(answers).toEqual([...new Array(20).fill(false), true]);
+});
+
+test("a waiting check is dropped once all of its callers have left, and is not counted as a failure", () => {
+  const { clock, verified, answers, login } = open();
+  const call = { aborted: false };
+  for (const password of ["first", "second"]) login(password, "other");
+  for (const password of ["a", "b", "c", "d", "e", "shared"]) login(password, "user", call);
+  login("shared", "user");
+  call.aborted = true;
+  clock.advance(150);
+  expect(answers.filter((answer) => answer === null)).toHaveLength(5);
+  login("right", "user");
+  expect(verified).toEqual(["first", "second", "shared", "right"]);
 });

@@ -54,9 +54,16 @@ interface Guesser {
   lastMs: number;
 }
 
-type Answer = (isRight: boolean) => void;
+/** Gets null if the password was not checked, because all of its callers had left. */
+type Answer = (isRight: boolean | null) => void;
+
+interface Caller {
+  readonly call: { readonly aborted: boolean };
+  readonly done: Answer;
+}
 
 interface Check {
+  readonly callers: readonly Caller[];
   readonly address: string;
   readonly password: string;
   readonly passwordHash: string;
@@ -73,7 +80,7 @@ export class Passwords {
    * Callers that wait for the same check, by address, user and password. They share one check, so a
    * hundred clients that log in at once do not count as guessers.
    */
-  readonly #askers = new Map<string, Answer[]>();
+  readonly #askers = new Map<string, Caller[]>();
   readonly #waiting = new AddressLine<Check>();
   readonly #pending = new SharedPlaces(PENDING_MAX);
   readonly #askerPlaces = new SharedPlaces(ASKERS_MAX);
@@ -102,7 +109,8 @@ export class Passwords {
     user: User | undefined,
     password: string,
     peerAddress: string,
-    done: (isRight: boolean) => void,
+    call: Caller["call"],
+    done: Answer,
   ): boolean {
     const passwordHash = user === undefined ? "" : utf8Text(user.passwordHash);
     const digest = this.#digest(passwordHash, password);
@@ -117,7 +125,7 @@ export class Passwords {
     const others = this.#askers.get(question);
     if (others !== undefined) {
       if (!this.#askerPlaces.take(address)) return false;
-      others.push(done);
+      others.push({ call, done });
       return true;
     }
     // `doctor` tries the empty password in every run, which must not delay the administrator's own logins.
@@ -125,27 +133,25 @@ export class Passwords {
     const waitMs = isGuess ? this.#waitMs(guesser) : 0;
     if (waitMs > WAIT_MS_MAX || !this.#pending.take(address)) return false;
     if (isGuess) this.#noteGuess(guesser, waitMs);
-    const askers = [done];
+    const askers = [{ call, done }];
     this.#askers.set(question, askers);
-    const answer = (isRight: boolean) => {
+    const answer: Answer = (isRight) => {
       this.#askers.delete(question);
       this.#pending.giveBack(address);
       if (askers.length > 1) this.#askerPlaces.giveBack(address, askers.length - 1);
-      if (isRight) {
-        this.#remember(name, { passwordHash, digest });
-        if (isGuess) this.#takeBack(guesser);
-      }
+      if (isRight) this.#remember(name, { passwordHash, digest });
+      if (isGuess && isRight !== false) this.#takeBack(guesser);
       this.#tell(askers, isRight);
     };
-    const check: Check = { address, password, passwordHash, done: answer };
+    const check: Check = { callers: askers, address, password, passwordHash, done: answer };
     if (waitMs === 0) this.#add(check);
     else this.#parts.clock.setTimer(waitMs, () => this.#add(check));
     return true;
   }
 
   /** Answers the callers of one check over several turns, because each of them then gets a token. */
-  #tell(askers: Answer[], isRight: boolean): void {
-    for (const tell of askers.splice(0, ASKERS_PER_TURN)) tell(isRight);
+  #tell(askers: Caller[], isRight: boolean | null): void {
+    for (const { done } of askers.splice(0, ASKERS_PER_TURN)) done(isRight);
     if (askers.length > 0) this.#parts.clock.soon(() => this.#tell(askers, isRight));
   }
 
@@ -158,6 +164,10 @@ export class Passwords {
     while (this.#running < CHECKS_MAX) {
       const next = this.#waiting.takeNext();
       if (next === undefined) return;
+      if (next.callers.every(({ call }) => call.aborted)) {
+        next.done(null);
+        continue;
+      }
       this.#running++;
       this.#run(next);
     }
@@ -198,7 +208,7 @@ export class Passwords {
     dropFirst(this.#guessers, GUESSERS_MAX);
   }
 
-  /** Removes the counted failure after a right password. */
+  /** Removes the counted failure after a right password, or one that was never checked. */
   #takeBack(guesser: string): void {
     const known = this.#guessers.get(guesser);
     if (known !== undefined) known.failures--;

@@ -3,6 +3,7 @@ import {
   type CallContext,
   decodeKeyValue,
   type EtcdError,
+  errContextCanceled,
   errEmptyKey,
   type HistoryService,
   type KeyChangeInit,
@@ -61,8 +62,10 @@ export class MemberHistory implements HistoryService {
     this.#answer(call, serializable, need, () => {
       if (key.length === 0) call.fail(errEmptyKey);
       else {
-        const steps = this.#historyOf(key, revision, limit);
-        this.#parts.background.run(steps, (response) => call.succeed(response));
+        const steps = this.#historyOf(key, revision, limit, call);
+        this.#parts.background.run(steps, (response) =>
+          response === null ? call.fail(errContextCanceled) : call.succeed(response),
+        );
       }
     });
   }
@@ -81,6 +84,7 @@ export class MemberHistory implements HistoryService {
     const answer = (failure: EtcdError | null): void => {
       const error = failure ?? this.#refusal(call.context, need);
       if (error !== null) call.fail(error);
+      else if (call.aborted) call.fail(errContextCanceled);
       else serve();
     };
     if (serializable) answer(null);
@@ -92,7 +96,13 @@ export class MemberHistory implements HistoryService {
     return access.isOn() ? access.refuse(context, need) : null;
   }
 
-  *#historyOf(key: Uint8Array, revision: number, limit: number): Steps<KeyHistoryResponseInit> {
+  /** Returns null as soon as the caller has left. */
+  *#historyOf(
+    key: Uint8Array,
+    revision: number,
+    limit: number,
+    call: UnaryCall<never>,
+  ): Steps<KeyHistoryResponseInit | null> {
     const { store, times, headers, expiries } = this.#parts;
     const countMax = limit > 0 ? Math.min(limit, CHANGES_MAX) : CHANGES_MAX;
     const latest = store.revision();
@@ -102,6 +112,7 @@ export class MemberHistory implements HistoryService {
     /** Revision at which the next step continues; 0 if none is needed. */
     let next = revision > 0 ? Math.min(revision, latest) : latest;
     for (;;) {
+      if (call.aborted) return null;
       const from = next;
       next = 0;
       store.visitHistory(key, from, (at, isDeletion, kv) => {

@@ -8,6 +8,7 @@ import {
   type EtcdError,
   encodeRangeRequest,
   encodeTxnRequest,
+  errContextCanceled,
   errTimeout,
   ProtoWriter,
   type RangeResponseInit,
@@ -147,4 +148,28 @@ test("gets on a slow disk are spread over turns, and keep their requests", () =>
     before = servedCount();
   }
   for (const { response } of calls) expect(keysOf(response.kvs)).toEqual(["b"]);
+});
+
+test.each([
+  ["the disk", true],
+  ["a read index", false],
+])("a get whose caller leaves while it waits for %s reads nothing", (_, serializable) => {
+  const { server, finish, store, clock } = open();
+  const writer = new ProtoWriter();
+  encodeRangeRequest(writer, { key: utf8("a"), serializable });
+  const bytes = writer.finish();
+  let reads = 0;
+  store.getRecord = () => {
+    reads++;
+    budget.spend(5000);
+  };
+  const calls = Array.from({ length: 100 }, () => newTestCall());
+  for (const call of calls) server.range(decodeRangeRequest(bytes), call);
+  const abandoned = calls.slice(0, -1).filter((call) => !call.answered);
+  for (const call of abandoned) call.aborted = true;
+  reads = 0;
+  finish(null);
+  clock.advance(100);
+  expect([reads, calls.at(-1).response.count]).toEqual([1, 0]);
+  expect(new Set(abandoned.map(({ error }) => error))).toEqual(new Set([errContextCanceled]));
 });

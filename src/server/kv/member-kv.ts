@@ -8,6 +8,7 @@ import {
   encodeCompactionRequest,
   encodeDeleteRangeRequest,
   errCompacted,
+  errContextCanceled,
   errRequestTooManyRequests,
   forwardPut,
   forwardTxn,
@@ -129,12 +130,13 @@ export class MemberKv implements KvService {
     }
   }
 
-  /** Serves a read in a later turn, because this one has done enough work. */
+  /** Serves a read in a later turn, because this one has done enough work, unless its caller has left by then. */
   #defer(request: RangeRequest | TxnRequest, call: UnaryCall<never>, serve: () => void): void {
     call.keepRequest?.(request);
     const guarded = (): void => {
       try {
-        serve();
+        if (call.aborted) call.fail(errContextCanceled);
+        else serve();
       } catch (error) {
         if (this.#parts.errorOf === undefined) throw error;
         call.fail(this.#parts.errorOf(error));
@@ -307,6 +309,7 @@ export class MemberKv implements KvService {
     this.#parts.reads.wait((failure) => {
       span?.addPart("read index", sinceMs, span.nowMs());
       if (failure !== null) call.fail(failure);
+      else if (call.aborted) call.fail(errContextCanceled);
       else serve();
     });
   }
