@@ -4,4 +4,5 @@ export { readMarkers, setMarker } from "./data/markers.ts";
 export type { FindPeers, PeerSide } from "./network/peer-side.ts";
 export type { MemberHost, RunningMember } from "./running-member.ts";
 export { stopAfterArchiving, UnarchivedWrites } from "./running-member.ts";
+export { warmUpDatabase } from "./runtime/warm-up-database.ts";
 export { ListenerProblem, startMember } from "./system-platform.ts";

@@ -17,7 +17,7 @@ export class EssentialFiles {
     this.#onReplaced = onReplaced;
   }
 
-  /** Accepts the files as they are now, and watches them from then on. The member must hold the lock of the directory. */
+  /** Accepts the files as they are now, and watches them from then on. The member must hold the lock. */
   accept(): void {
     this.#isWatching = true;
     for (const path of this.#identities.keys()) this.#identities.set(path, identityAt(path));

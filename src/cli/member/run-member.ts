@@ -16,6 +16,7 @@ import {
   type RunningMember,
   startMember,
   stopAfterArchiving,
+  warmUpDatabase,
 } from "../../member/index.ts";
 import type { Config } from "../../member/settings/index.ts";
 import { DamagedFiles, RemovedMember, StartProblem } from "../../server/index.ts";
@@ -95,6 +96,7 @@ export async function runMember(
     return status;
   }
   discardCompiledCode();
+  warmUpDatabase(running!);
   notifySupervisor(process.env.NOTIFY_SOCKET ?? "", log);
   if (showsHints) {
     process.stderr.write(

@@ -33,6 +33,11 @@ export function memoryLimitOf(config: Config): number | ConfigProblem {
   return new ConfigProblem("start", `--memory-limit must be at least ${least}, or 0`);
 }
 
+/** Returns how much more the control group can hold, or Infinity if it has no limit. */
+export function controlGroupFreeBytes(): number {
+  return systemLimit() - new BunProcessMemory().residentBytes();
+}
+
 function systemLimit(): number {
   return controlGroupLimit(readText);
 }
