@@ -7,7 +7,7 @@
 import { assert, verify } from "../base/assert.ts";
 import { budget } from "../base/budget.ts";
 import type { DiskFile } from "../io/index.ts";
-import { DiskError } from "../io/index.ts";
+import { DiskError, isNoSpace } from "../io/index.ts";
 import { type CommitPlan, type CommitStep, commitSteps, STEP_BYTES_MAX } from "./commit-plan.ts";
 import type { RawReader } from "./freelist-page.ts";
 import { FLAG_LEAF, LONG_RUN_BYTES, NO_CHECKSUM, Page } from "./page.ts";
@@ -305,6 +305,14 @@ export class PagedFile implements PageSource {
     }
   }
 
+  /** Writes a page again with the content that it has, and syncs it. Throws DiskError. */
+  rewritePage(pageId: number): void {
+    const page = new Uint8Array(this.pageBytes);
+    if (!this.tryRead(page, pageId * this.pageBytes)) return;
+    this.#file.writeAt(page, 0, page.length, pageId * this.pageBytes);
+    this.#file.syncNow();
+  }
+
   refuseAfterFailure(): void {
     if (this.#failure !== null) throw this.#failure;
     assert(!this.#closed, "the tree file is open");
@@ -400,7 +408,7 @@ export class PagedFile implements PageSource {
     try {
       this.#file.preallocate(sizeBytes);
     } catch (error) {
-      if (!(error instanceof DiskError) || error.code !== "ENOSPC") throw error;
+      if (!isNoSpace(error)) throw error;
       this.#file.preallocate(neededBytes);
       grown = neededBytes;
     }

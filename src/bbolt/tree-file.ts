@@ -197,6 +197,14 @@ export class TreeFile {
     return Math.min(...ids) >= 0 && Math.max(...ids) >= this.#durable.transactionId;
   }
 
+  /**
+   * Makes the opened state durable even if the sync of its meta page has failed. The system then treats the page as
+   * clean, so that only another write gets it to the disk. Throws DiskError.
+   */
+  rewriteMeta(): void {
+    this.#file.rewritePage(this.#durable.transactionId % 2);
+  }
+
   openReaders(): number {
     return this.#openReaders;
   }

@@ -4,7 +4,7 @@
  *
  * Invariants: the applied index is written together with the effects of its entry (etcd#13766), so commits only
  * begin between entries (see `holdCommits`). One commit runs at a time. After a failed write or sync nothing is tried
- * again: `onFailure` ends the process.
+ * again: `onFailure` ends the member.
  */
 import { assert } from "../base/assert.ts";
 import { runSteps, type Steps } from "../base/budget.ts";
@@ -30,7 +30,7 @@ export interface DatabaseOptions {
   pageCacheBytes: number;
   /** Opens a whole database only for reading. */
   readOnly?: boolean;
-  /** Called once if the disk fails. The caller ends the process. */
+  /** Called once if the disk fails. The caller ends the member. */
   onFailure: (error: DiskError) => void;
 }
 
@@ -122,6 +122,11 @@ export class Database extends BatchedBuckets {
     if (this.tree.hasIntactMetas()) return true;
     this.forceNextCommit();
     return false;
+  }
+
+  /** See `TreeFile.rewriteMeta`. */
+  rewriteMeta(): void {
+    this.tree.rewriteMeta();
   }
 
   /** Commits before it returns. No commit may be running. Throws DiskError. */

@@ -94,3 +94,8 @@ export class DiskError extends Error {
     this.code = code;
   }
 }
+
+/** Returns whether the file system has refused an operation because it, or the user's quota on it, is full. */
+export function isNoSpace(error: unknown): error is DiskError & { code: "ENOSPC" | "EDQUOT" } {
+  return error instanceof DiskError && (error.code === "ENOSPC" || error.code === "EDQUOT");
+}

@@ -13,7 +13,7 @@ export {
   removeTree,
 } from "./directories.ts";
 export type { Disk, DiskFile, OpenOptions } from "./disk.ts";
-export { DiskError } from "./disk.ts";
+export { DiskError, isNoSpace } from "./disk.ts";
 export { GraceClock } from "./grace-clock.ts";
 export { leastFreeBytes } from "./least-free-bytes.ts";
 export type { LogFields, Logger, MakeFields } from "./logger.ts";

@@ -3,12 +3,13 @@
  * current ones and closes all files. A member that was removed from the cluster disconnects its
  * clients at once and stops by itself.
  */
+import { EtcdError, GrpcCode } from "../api/index.ts";
 import { assert } from "../base/assert.ts";
 import type { Embedding } from "../base/embedding.ts";
 import { type Corruption, isCorruption } from "../database/index.ts";
 import type { WriteObserver } from "../io/bun/index.ts";
 import type { RootLogger } from "../io/bun/log/index.ts";
-import type { Timer } from "../io/index.ts";
+import { type DiskError, isNoSpace, type Timer } from "../io/index.ts";
 import type { Member, MemberOptions, VerifiedDatabase } from "../server/index.ts";
 import type { MemberListeners } from "./network/listeners.ts";
 import type { AcceptedRecovery } from "./recovery/watch-requests.ts";
@@ -56,9 +57,10 @@ export interface MemberHost {
   waiting?(loss?: Error): void;
   /**
    * Ends the process or worker at once. Called after a failed write or sync: acknowledged data must
-   * be on disk, so nothing may be acknowledged from then on.
+   * be on disk, so nothing may be acknowledged from then on. For a lack of space, the supervisor
+   * intercepts the call, ends only the member, and returns.
    */
-  fail(error: Error): never;
+  fail(error: Error): void;
   /**
    * Listening sockets that a supervisor opened for the client URLs, in their order. Connections that
    * wait there are served once the member is ready.
@@ -133,6 +135,8 @@ export type Ending =
       readonly cause: Corruption;
       readonly fetched: VerifiedDatabase | null;
     }
+  /** The file system has refused space. The next member recovers the files as after a crash. */
+  | { readonly kind: "no-space"; readonly cause: DiskError }
   | Leave
   /** A member in memory was replaced, but its successor is gone. The next one starts without data, and takes over. */
   | { readonly kind: "take-over" }
@@ -167,6 +171,10 @@ export class RunningMember {
   isServingClients = false;
   /** Called when the member's files have been closed. */
   onStopped: () => void = () => {};
+  /** Called at a request to stop, which then also waits for the result. */
+  onStopRequest: () => Promise<void> | undefined = () => undefined;
+  #isAbandoned = false;
+  readonly #closed = Promise.withResolvers<void>();
   #removal: Timer | undefined;
   #isRemoved = false;
   /** Whether anything but a restart in this process has stopped the member. */
@@ -195,6 +203,10 @@ export class RunningMember {
   /** Returns whether the member has begun to stop, for whatever reason. */
   get isStopping(): boolean {
     return this.#stopped !== null;
+  }
+
+  get isRetired(): boolean {
+    return this.#parts === null;
   }
 
   /** Resolves with the first reason that is passed to `end`. */
@@ -249,16 +261,33 @@ export class RunningMember {
     this.#clientsClosed ??= Promise.all(client.map((listener) => listener.stop(LAST_CALLS_MS)));
   }
 
-  /** Returns true if an uncaught error is corruption that the member has taken care of. */
+  /** Stops the member without another use of its disk, which the caller has fenced. The listeners stay open. */
+  abandon(cause: DiskError): void {
+    if (this.#isAbandoned) return;
+    this.#isAbandoned = true;
+    this.onStopped = () => {};
+    // The log may have the pending writes, so their outcome is unknown.
+    const message = `etcdserver: the member has run out of disk space: ${cause.message}`;
+    this.#parts?.member.abandon(new EtcdError(GrpcCode.Unavailable, message));
+    this.#closed.resolve();
+    this.end({ kind: "no-space", cause });
+  }
+
+  /** Returns true if an uncaught error is corruption or a lack of space that has been taken care of. */
   contain(error: unknown): boolean {
+    if (isNoSpace(error)) {
+      this.#host.fail(error);
+      return true;
+    }
     return this.#parts?.member.edge.containCorruption(error) ?? isCorruption(error);
   }
 
   /** Stops once; later calls wait for the first one. */
-  stop(graceMs = STOP_GRACE_MS): Promise<void> {
+  async stop(graceMs = STOP_GRACE_MS): Promise<void> {
     this.isStopRequested = true;
     this.end({ kind: "stop" });
-    return this.#stopOnce(graceMs);
+    await this.#stopOnce(graceMs);
+    await this.onStopRequest();
   }
 
   /** Stops the member and frees its state, so that this process can start it again from its files. */
@@ -306,7 +335,7 @@ export class RunningMember {
     log.info("closing etcd server", fields);
     const untilMs = member.options.clock.monotonicMs() + config["shutdown-grace-period"] - EXIT_MS;
     // The clients are still connected, so their writes continue through the next leader.
-    await new Promise<void>((done) => member.handOver(done));
+    if (!this.#isAbandoned) await new Promise<void>((done) => member.handOver(done));
     const { client, metrics, peer } = this.#listeners;
     const idleMs = client.length === 0 ? 0 : Math.min(...client.map((each) => each.idleMs));
     // As in etcd, an orderly stop gives pending requests their whole timeout.
@@ -318,9 +347,15 @@ export class RunningMember {
     await Promise.all([...client, ...metrics].map((listener) => listener.stop(graceMs, isPending)));
     await this.#clientsClosed;
     // The other members continue after a removal or a repair.
-    const isFinal = this.isStopRequested && !this.#isRemoved;
+    const isFinal = this.isStopRequested && !this.#isRemoved && !this.#isAbandoned;
     const loss = await (isFinal ? this.archive?.stop(idleMs, untilMs) : this.archive?.abandon());
-    await new Promise<void>((done) => member.stop(done));
+    try {
+      if (!this.#isAbandoned) member.stop(this.#closed.resolve);
+    } catch (error) {
+      if (!isNoSpace(error)) throw error;
+      this.#host.fail(error);
+    }
+    await this.#closed.promise;
     this.onStopped();
     await Promise.all([...peer.map((listener) => listener.stop(0)), tracing?.stop()]);
     log.info("closed etcd server", fields);

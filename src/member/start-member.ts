@@ -18,7 +18,6 @@ import { warnIfArchiveIsOmitted } from "./archive/outdated-archive.ts";
 import { continueLeases } from "./data/continue-leases.ts";
 import { PlannedStart } from "./data/follow-plan.ts";
 import { clearMarker, readMarkers } from "./data/markers.ts";
-import type { MemberLocks } from "./data/member-locks.ts";
 import { recordRun } from "./data/record-run.ts";
 import type { MemberListener } from "./network/listeners.ts";
 import type { Environment } from "./platform.ts";
@@ -52,7 +51,6 @@ export interface Start extends Environment {
 export async function prepareStart(
   environment: Environment,
   host: MemberHost,
-  locks: MemberLocks,
   recovery: AcceptedRecovery | undefined,
 ): Promise<Start> {
   const { log } = host;
@@ -64,7 +62,7 @@ export async function prepareStart(
   const awaitsWatchers = host.isRestart === true || !endsWithClients(host.embedding);
   const guarded = {
     ...plain,
-    disk: locks.guard(plain.disk, paths),
+    onDiskFailure: host.fail,
     embedding: host.embedding,
     awaitsWatchers,
   };

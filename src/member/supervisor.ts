@@ -5,20 +5,38 @@
 import { memberPaths } from "../base/member-paths.ts";
 import { takeOnce } from "../base/once.ts";
 import { isCorruption } from "../database/index.ts";
-import { type ProcessMemory, pause } from "../io/index.ts";
+import { type DiskError, isNoSpace, type ProcessMemory, pause } from "../io/index.ts";
 import type { MemberOptions } from "../server/index.ts";
+import { parseInitialCluster } from "../state/cluster/index.ts";
+import { FencedDisk } from "./data/fenced-disk.ts";
 import type { PlannedStart } from "./data/follow-plan.ts";
 import { readMarkers } from "./data/markers.ts";
 import { MemberLocks } from "./data/member-locks.ts";
 import { NO_REPAIRS, SelfRepair } from "./data/self-repair.ts";
+import { SpaceWait } from "./data/space-wait.ts";
 import type { Platform } from "./platform.ts";
 import { attachRecovery } from "./recovery/attach-recovery.ts";
 import { RecoveryFiles } from "./recovery/recovery-files.ts";
 import type { AcceptedRecovery } from "./recovery/watch-requests.ts";
 import { attachRestores } from "./restore/attach-restores.ts";
-import type { Ending, MemberHost, RunningMember } from "./running-member.ts";
+import {
+  type Ending,
+  type MemberHost,
+  type RunningMember,
+  UnarchivedWrites,
+} from "./running-member.ts";
 import type { Config } from "./settings/flag-table.ts";
 import { openMember, prepareStart, type Start, serve } from "./start-member.ts";
+
+/** One pass of the loop. */
+interface Pass {
+  /** Null until the settings have been checked. */
+  files: FencedDisk | null;
+  /** Null until the member has been opened. */
+  running: RunningMember | null;
+  /** The first refusal of disk space, which ends the pass. */
+  refusal: DiskError | null;
+}
 
 export class Supervisor {
   readonly #host: MemberHost;
@@ -30,17 +48,26 @@ export class Supervisor {
   #metaRepairs = 0;
   /** Set from a cutover until the next member serves clients. */
   #cutover: PromiseWithResolvers<void> | null = null;
-  /** Set from the acceptance of a recovery until the next member has ended. */
+  /** Set from the acceptance of a recovery until the next member serves clients. */
   #recovery: AcceptedRecovery | undefined;
   #takeEarlier: MemberOptions["takeEarlier"];
   #memory: ProcessMemory | null = null;
   /** The member that was opened last. The host sends it any request to stop, even after it was retired. */
   #latest: RunningMember | null = null;
+  readonly #spaceWait: SpaceWait;
+  /** The remaining callbacks of an abandoned member may throw its refusal again, which must not end the next one. */
+  readonly #pastRefusals = new WeakSet<DiskError>();
+  #isForced = false;
+  #hasServed = false;
+  #hasPeers = false;
+  /** Set while an abandoned member may have the only copy of acknowledged writes that its archive lacks. */
+  #hasArchiveBacklog = false;
 
   constructor(host: MemberHost, platform: Platform, onServing: (running: RunningMember) => void) {
     this.#host = host;
     this.#platform = platform;
     this.#onServing = onServing;
+    this.#spaceWait = new SpaceWait(platform.clock, platform.disk);
   }
 
   /** Resolves when a member has stopped and no other follows it. */
@@ -48,17 +75,17 @@ export class Supervisor {
     const { clock, disk } = this.#platform;
     // A cutover from etcd may have been interrupted.
     const { followsEtcd, isCutOver } = readMarkers(given["data-dir"], disk);
-    let isForced = given["force-new-cluster"] || (followsEtcd && isCutOver);
+    this.#hasPeers = parseInitialCluster(given["initial-cluster"]).size > 1;
+    this.#isForced = given["force-new-cluster"] || (followsEtcd && isCutOver);
     try {
       for (let ending: Ending["kind"] | null = null; ; ) {
-        ending = await this.#runOnce({ ...given, "force-new-cluster": isForced }, ending);
+        ending = await this.#runPass({ ...given, "force-new-cluster": this.#isForced }, ending);
         if (ending === "stop") return;
-        isForced = forcesNewCluster(ending);
         // A cutover keeps the state in memory, and its clients are waiting.
         if (ending === "cut-over") continue;
         // The previous member can be collected only once its callbacks have left the stack.
         await pause(clock, 1);
-        this.#memory!.collect();
+        this.#memory?.collect();
       }
     } catch (error) {
       if (this.#cutover === null) throw error;
@@ -68,22 +95,104 @@ export class Supervisor {
     }
   }
 
-  /** Runs one member, and leaves its files ready for the next. Nothing refers to the member afterwards. */
-  async #runOnce(config: Config, previous: Ending["kind"] | null): Promise<Ending["kind"]> {
-    const host = this.#host;
+  /** Runs one member. If it is refused disk space at any point, this waits until another one may start. */
+  async #runPass(config: Config, previous: Ending["kind"] | null): Promise<Ending["kind"]> {
+    const pass: Pass = { files: null, running: null, refusal: null };
+    // A member in memory would lose its data with the restart.
+    const isSurvivable = (error: unknown): error is DiskError =>
+      isNoSpace(error) && !config["in-memory"];
+    const fail = (error: Error): void =>
+      isSurvivable(error) ? this.#abandon(pass, error) : this.#host.fail(error);
+    try {
+      const ending = await this.#runOnce(config, previous, { ...this.#host, fail }, pass);
+      if (pass.refusal === null) return ending;
+    } catch (error) {
+      if (isSurvivable(error)) this.#abandon(pass, error);
+      if (pass.refusal === null) throw error;
+    }
+    // A program is told at once that its member cannot start.
+    if (this.#host.embedding !== undefined && !this.#hasServed) throw pass.refusal;
+    const stop = new AbortController();
+    const waited = this.#awaitSpace(config, pass, stop.signal);
+    if (this.#isStopRequested()) stop.abort();
+    if (this.#latest !== null) {
+      this.#latest.onStopRequest = () => {
+        stop.abort();
+        return waited;
+      };
+    }
+    await waited;
+    return this.#conclude("no-space", pass);
+  }
+
+  /** Ends a member as a crash would, because the content of its files is unknown after a failed write or sync. */
+  #abandon(pass: Pass, cause: DiskError): void {
+    if (pass.refusal !== null || this.#pastRefusals.has(cause)) return;
+    pass.refusal = cause;
+    this.#pastRefusals.add(cause);
+    pass.files?.fence(cause);
+    const { operation, path, message: error } = cause;
+    this.#host.log.error("the disk is full; the member will resume when there is space", {
+      operation,
+      path,
+      error,
+    });
+    // The code that has failed is still on the stack.
+    queueMicrotask(() => pass.running?.abandon(cause));
+  }
+
+  async #awaitSpace(
+    config: Config,
+    { files, running, refusal }: Pass,
+    signal: AbortSignal,
+  ): Promise<void> {
+    const cause = refusal!;
+    if (running?.isRetired === false) {
+      this.#hasPeers = running.member.state.membership.count() > 1;
+      this.#hasArchiveBacklog = !this.#hasPeers && running.archive?.isCaughtUp() === false;
+      running.abandon(cause);
+      await running.retire();
+    }
     const locks = this.#locks;
-    const previousMember = this.#latest;
+    locks.hold();
+    await files?.closeFiles();
+    const paths = memberPaths(config["data-dir"], config["wal-dir"]);
+    locks.relockDatabase(locks.guard(this.#platform.disk, paths), paths);
+    const request = { config, cause, hasPeers: this.#hasPeers };
+    const listeners = signal.aborted ? [] : await this.#platform.createNoSpaceListeners(request);
+    await Promise.all(listeners.map((listener) => listener.start()));
+    await this.#spaceWait.wait(cause, signal);
+    await Promise.all(listeners.map((listener) => listener.stop(0)));
+    if (signal.aborted && this.#hasArchiveBacklog)
+      this.#host.fail(new UnarchivedWrites(cause.message));
+  }
+
+  /** Runs one member, and leaves its files ready for the next. Nothing refers to the member afterwards. */
+  async #runOnce(
+    config: Config,
+    previous: Ending["kind"] | null,
+    host: MemberHost,
+    pass: Pass,
+  ): Promise<Ending["kind"]> {
+    const locks = this.#locks;
     const onRemoved = (): void => this.#latest!.onRemoved();
     const environment = await this.#platform.prepare({ config, previous, onRemoved });
-    const start = await prepareStart(environment, host, locks, this.#recovery);
+    const plain = environment.options;
+    const paths = memberPaths(plain.dataDirectory, plain.walDirectory);
+    pass.files = new FencedDisk(locks.guard(plain.disk, paths));
+    const fenced = { ...plain, disk: pass.files.disk };
+    const start = await prepareStart({ ...environment, options: fenced }, host, this.#recovery);
     const { options, peers, managed } = start;
     this.#memory = options.memory;
     // A member in memory would lose its log with the restart.
     const canRepair = peers.identify !== undefined && !config["in-memory"];
     const repair = canRepair ? new SelfRepair(start, locks, this.#repairs) : null;
-    const ending = await this.#runMember(start, repair);
+    const ending = await this.#runMember(start, repair, pass);
+    // An unfinished recovery or --force-new-cluster is left to the next member.
+    if (ending.kind === "no-space") return ending.kind;
+    this.#isForced = forcesNewCluster(ending.kind);
     this.#recovery = ending.kind === "recover" ? ending.recovery : undefined;
-    const running = this.#latest === previousMember ? null : this.#latest;
+    const { running } = pass;
     if (ending.kind === "stop") {
       await running?.stop();
       return "stop";
@@ -100,7 +209,7 @@ export class Supervisor {
       this.#cutover = ending.served;
       this.#takeEarlier = takeOnce(await running!.retireWithState());
     } else await running?.retire();
-    locks.relockDatabase(options.disk, memberPaths(options.dataDirectory, options.walDirectory));
+    locks.relockDatabase(options.disk, paths);
     // The files in memory must not reach the next member, which has a disk of its own.
     if (ending.kind === "take-over") locks.release();
     if (ending.kind === "leave") {
@@ -110,15 +219,21 @@ export class Supervisor {
     if (ending.kind === "repair" && !this.#isStopRequested()) {
       this.#repairs = await repair!.install(ending.fetched, ending.cause);
     }
+    return this.#conclude(ending.kind, pass);
+  }
+
+  /** Returns `ending`, or "stop" if no other member can follow in this process. */
+  #conclude(ending: Ending["kind"], { running }: Pass): Ending["kind"] {
+    const host = this.#host;
     if (this.#isStopRequested()) return "stop";
     // The host's sockets are closed now, and only a new process gets them again. It would not know of a recovery.
-    if (running === null || !hasSockets(host) || forcesNewCluster(ending.kind)) return ending.kind;
+    if (running === null || !hasSockets(host) || this.#isForced) return ending;
     host.stopped();
     return "stop";
   }
 
   /** Opens the member and serves clients until it must end. A member that cannot be opened may end at once. */
-  async #runMember(start: Start, repair: SelfRepair | null): Promise<Ending> {
+  async #runMember(start: Start, repair: SelfRepair | null, pass: Pass): Promise<Ending> {
     const { config, host, options, planned, archive } = start;
     let running: RunningMember;
     try {
@@ -140,8 +255,9 @@ export class Supervisor {
     } catch (error) {
       return recover(planned, error, repair);
     }
-    attachRestores(config, running.member, archive?.files ?? null, host.program);
     this.#latest = running;
+    pass.running = running;
+    attachRestores(config, running.member, archive?.files ?? null, host.program);
     this.#locks.release();
     return this.#serve(start, running, repair);
   }
@@ -154,6 +270,9 @@ export class Supervisor {
     const isReady = (await Promise.race([interrupted, serve(start, running)])) === true;
     if (isReady) {
       if (this.#recovery) new RecoveryFiles(start.options).complete();
+      this.#recovery = undefined;
+      this.#isForced = false;
+      this.#hasServed = true;
       this.#onServing(running);
       this.#cutover?.resolve();
       this.#cutover = null;

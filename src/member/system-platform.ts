@@ -60,6 +60,10 @@ export async function startMember(
       if (request.previous === "cut-over") currentPeers = membersOfCairn;
       return createEnvironment(request, host, currentPeers);
     },
+    createNoSpaceListeners: async (request) => {
+      const { noSpaceListeners } = await import("./network/no-space-listeners.ts");
+      return noSpaceListeners(request, host, clientConnectionsMax());
+    },
   };
   return new Promise((resolve, reject) => {
     let onError: (error: Error) => void = reject;

@@ -7,7 +7,7 @@
  * If preparing fails, the file is removed, and another one is made later. The log fails only if it
  * needs the segment and the disk has no room even for a small one.
  */
-import { attempt, type Disk, DiskError, type DiskFile } from "../io/index.ts";
+import { attempt, type Disk, type DiskError, type DiskFile, isNoSpace } from "../io/index.ts";
 import { PREPARED_FILE } from "./segment-name.ts";
 import { SEGMENT_BYTES_MIN } from "./segment-sizes.ts";
 
@@ -100,8 +100,7 @@ export class NextSegment {
         this.#taken = true;
         return { file, bytes: Math.max(bytes, this.#preparedBytes) };
       } catch (error) {
-        const isFull = error instanceof DiskError && error.code === "ENOSPC";
-        if (!isFull || bytes <= SEGMENT_BYTES_MIN) throw error;
+        if (!isNoSpace(error) || bytes <= SEGMENT_BYTES_MIN) throw error;
         bytes = Math.max(SEGMENT_BYTES_MIN, Math.floor(bytes / 32) * 8);
       }
     }

@@ -63,7 +63,7 @@ function recoverFrom(
   const tornTail = end.kind === "torn" ? wipe(disk, path, end) : null;
   const { hardState, entries, previous, unloaded, snapshotMarks } = replay;
   const cleanlyClosed = end.kind === "end" && end.closed;
-  if (!cleanlyClosed) makeLogDurable(disk, directory);
+  if (!cleanlyClosed) makeLogDurable(disk, directory, chain);
   const kept = { metadata, hardState, previous, unloaded, entries, snapshotMarks };
   const recovered: WalRecovery = { ...kept, tornTail, cleanlyClosed };
   return { recovered, segments, chain, currentBytes: replay.segmentBytes };
@@ -145,12 +145,23 @@ function dropPrepared(disk: Disk, directory: string): void {
 
 /**
  * Syncs the log. After a process was killed, batches and names may be in the system's memory only.
- * Raft relies on them in votes, so they must be durable.
+ * Raft relies on them in votes, so they must be durable. The last batch is written again, because its
+ * sync may have failed, after which the system treats its pages as clean.
  */
-export function makeLogDurable(disk: Disk, directory: string): void {
+export function makeLogDurable(
+  disk: Disk,
+  directory: string,
+  { previous: last }: ChainState = readWholeLog(disk, directory).chain,
+): void {
   const newest = listSegments(disk, directory).at(-1)!;
   const file = disk.open(`${directory}/${newest.file}`);
   try {
+    const chunk = new Uint8Array(Math.min(last.bytes, 1 << 20));
+    for (let done = 0; done < last.bytes; done += chunk.length) {
+      const position = last.offset + done;
+      const count = file.readAt(chunk, 0, Math.min(chunk.length, last.bytes - done), position);
+      file.writeAt(chunk, 0, count, position);
+    }
     file.syncNow();
   } finally {
     file.close();
@@ -163,15 +174,19 @@ export function makeLogDurable(disk: Disk, directory: string): void {
  * null. Reads every byte after the last damage. Throws WalDamage, DiskError.
  */
 export function newestSnapshotMark(disk: Disk, directory: string): SnapshotMark | null {
-  const newReplay = (): Replay => new Replay(Number.MAX_SAFE_INTEGER);
-  const segments = listSegments(disk, directory);
-  const { replay, end } = readPastDamage(disk, directory, segments, null, newReplay);
-  if (end instanceof WalDamage) throw end;
+  const { replay } = readWholeLog(disk, directory);
   let newest: SnapshotMark | null = null;
   for (const mark of replay.snapshotMarks) {
     if (newest === null || mark.index > newest.index) newest = mark;
   }
   return newest;
+}
+
+function readWholeLog(disk: Disk, directory: string): ReadLog {
+  const newReplay = (): Replay => new Replay(Number.MAX_SAFE_INTEGER);
+  const read = readPastDamage(disk, directory, listSegments(disk, directory), null, newReplay);
+  if (read.end instanceof WalDamage) throw read.end;
+  return read;
 }
 
 export function listSegments(disk: Disk, directory: string): SegmentName[] {

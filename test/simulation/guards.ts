@@ -27,7 +27,7 @@ export const guards: readonly Incident[] = [
     edits: [
       {
         file: "wal/recovery.ts",
-        from: "if (!cleanlyClosed) makeLogDurable(disk, directory);",
+        from: "if (!cleanlyClosed) makeLogDurable(disk, directory, chain);",
         to: "",
       },
     ],

@@ -27,6 +27,8 @@ export class SimProcess implements Clock {
   readonly world: SimWorld;
   /** Told when the program ended by itself. */
   onEnd: (end: ProcessEnd) => void = () => {};
+  /** Returns true for an uncaught error that the program survives. */
+  contain = (_error: unknown): boolean => false;
   /** Counts up with every end, so that events of an earlier life find nobody. */
   life = 0;
   isPaused = false;
@@ -113,6 +115,7 @@ export class SimProcess implements Clock {
       piece();
       return true;
     } catch (error) {
+      if (this.contain(error)) return true;
       this.end();
       if (error instanceof PowerCut) this.onEnd({ kind: "power" });
       else if (error instanceof ProcessExit) this.onEnd({ kind: "exit", reason: error.message });

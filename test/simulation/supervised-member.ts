@@ -10,7 +10,7 @@ import "../../src/member/restore/restore-ports.ts";
 import "../../src/member/self-managed/managed-start.ts";
 import { memberPaths } from "../../src/base/member-paths.ts";
 import type { RootLogger } from "../../src/io/bun/log/index.ts";
-import type { Disk } from "../../src/io/index.ts";
+import { type Disk, isNoSpace } from "../../src/io/index.ts";
 import type { MemberListener } from "../../src/member/network/listeners.ts";
 import type {
   Environment,
@@ -144,7 +144,7 @@ export abstract class SupervisedMember {
     this.process.onEnd = (end) => this.crash(end.kind === "broken" ? end.error : end);
     if (predecessor?.disk === disk) this.disk = predecessor.disk;
     else {
-      this.disk = withSmallFiles(new SimDisk(this.process));
+      this.disk = this.createDisk();
       this.disk.makeDirectory(DATA_DIRECTORY);
       if (disk !== null) copyDirectory(disk, this.disk, DATA_DIRECTORY);
     }
@@ -159,6 +159,9 @@ export abstract class SupervisedMember {
   protected abstract failed(error: Error): void;
   /** Called when the process has ended, or with the ending "restarted" before a successor is created. */
   protected abstract closed(ending: string, reason: string): void;
+  protected createDisk(): SimDisk {
+    return withSmallFiles(new SimDisk(this.process));
+  }
   protected served(): void {}
   protected foundCorruption(): void {}
 
@@ -254,6 +257,7 @@ export abstract class SupervisedMember {
     const platform: Platform = {
       clock: this.process,
       disk: this.disk,
+      createNoSpaceListeners: async () => [],
       prepare: async (request) => {
         this.latest.#checkAlive();
         if (request.previous !== null) this.latest.#onRestart(request.previous);
@@ -271,6 +275,7 @@ export abstract class SupervisedMember {
   #onOpened(running: RunningMember): void {
     this.#checkAlive();
     this.#running = running;
+    this.process.contain = (error) => isNoSpace(error) && running.contain(error);
     this.member = running.member;
     forbidDivergence(this.member);
     this.stage.deadlines.watch(this.name, this.member.state);

@@ -55,6 +55,8 @@ export interface ListenerOptions extends BindOptions {
   readonly certificateCheckMs?: number;
   /** Accepts connections without TLS on a port of https or unixs, too. They have no identity. */
   readonly alsoPlain?: boolean;
+  /** Turns HTTP/2 away, so that gRPC clients treat the port as closed. */
+  readonly isHttp1Only?: boolean;
   /** Without it, gRPC is not served. */
   readonly grpc?: GrpcServer;
   /** Without it, only gRPC is served. */
@@ -279,7 +281,7 @@ export class Listener implements SessionServices {
     );
     const server = createTlsServer({
       ...tls.material.context,
-      ALPNProtocols: ["h2", "http/1.1"],
+      ALPNProtocols: this.#options.isHttp1Only === true ? ["http/1.1"] : ["h2", "http/1.1"],
       // `Handshakes` has the timeout. The runtime's timer would count the pauses of this process.
       handshakeTimeout: 2 ** 31 - 1,
     });
@@ -443,7 +445,8 @@ export class Listener implements SessionServices {
       socket.pause();
       socket.unshift(seen);
       this.#handshakes!.join(socket, () => this.#upgrades!.emit("connection", socket));
-    } else if (found === "http2") this.#startHttp2(socket, info, seen);
+    } else if (found === "http2" && this.#options.isHttp1Only === true) socket.destroy();
+    else if (found === "http2") this.#startHttp2(socket, info, seen);
     else if (found === "http1") this.#startHttp1(socket, info, seen);
     else {
       socket.setNoDelay(true);

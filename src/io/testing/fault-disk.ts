@@ -69,6 +69,10 @@ export class FaultDisk implements Disk {
   crashAfter = Number.POSITIVE_INFINITY;
   /** Old handles are dead after a crash. */
   generation = 0;
+  /** Decides for every operation without an injected fault whether it fails, and returns the error code. */
+  refuse: (operation: DiskOperation, path: string) => string | null = () => null;
+  /** Files that were removed while they are open, with their former paths. They still take space. */
+  readonly #unlinked = new Map<FileInode, string>();
   #root = new DirectoryInode();
   #nameChanges: NameChange[] = [];
   #faults: { fault: Fault; left: number }[] = [];
@@ -99,6 +103,7 @@ export class FaultDisk implements Disk {
   crash(seed: number): void {
     const random = new SeededRandom(seed);
     this.generation++;
+    this.#unlinked.clear();
     this.#outstanding = [];
     this.crashAfter = Number.POSITIVE_INFINITY;
     const kept = random.below(this.#nameChanges.length + 1);
@@ -117,12 +122,13 @@ export class FaultDisk implements Disk {
   /** The process is killed: files are as it left them, but what was not synced may still be lost with the power. */
   kill(): void {
     this.generation++;
+    this.#unlinked.clear();
     this.#outstanding = [];
     this.crashAfter = Number.POSITIVE_INFINITY;
     const visit = (directory: DirectoryInode): void => {
       for (const inode of directory.entries.values()) {
         if (inode.kind === "directory") visit(inode);
-        else inode.lockedBy = null;
+        else inode.closeAll();
       }
     };
     visit(this.#root);
@@ -242,6 +248,8 @@ export class FaultDisk implements Disk {
     if (!parent.entries.has(name)) throw new DiskError("remove", path, "ENOENT", "no such file");
     this.#rejectMountPoint("remove", path);
     this.before("remove", path);
+    const inode = parent.entries.get(name)!;
+    if (inode.kind === "file" && inode.openCount > 0) this.#unlinked.set(inode, path);
     parent.entries.delete(name);
     this.#noteNames([parent], () => parent.durableEntries.delete(name));
     this.after();
@@ -301,7 +309,8 @@ export class FaultDisk implements Disk {
     return Math.max(0, this.capacityBytes - this.usedBytes());
   }
 
-  usedBytes(): number {
+  /** Returns the size of the files below a directory. */
+  usedBytes(below: string = ""): number {
     const sum = (directory: DirectoryInode): number => {
       let total = 0;
       for (const inode of directory.entries.values()) {
@@ -309,7 +318,12 @@ export class FaultDisk implements Disk {
       }
       return total;
     };
-    return sum(this.#root);
+    let bytes = sum(this.#directory("stat", below));
+    for (const [inode, path] of this.#unlinked) {
+      if (inode.openCount === 0) this.#unlinked.delete(inode);
+      else if (path.startsWith(below)) bytes += inode.view.sizeBytes;
+    }
+    return bytes;
   }
 
   #complete(sync: OutstandingSync): void {
@@ -340,7 +354,8 @@ export class FaultDisk implements Disk {
       this.#faults.splice(i, 1);
       return fault.effect;
     }
-    return null;
+    const code = this.refuse(operation, path);
+    return code === null ? null : { kind: "fail", code };
   }
 
   #rejectMountPoint(operation: DiskOperation, path: string): void {

@@ -18,6 +18,7 @@ export class FaultFile implements DiskFile {
     this.path = path;
     this.#readOnly = readOnly;
     this.#generation = disk.generation;
+    inode.openCount++;
   }
 
   readAt(buffer: Uint8Array, offset: number, length: number, position: number): number {
@@ -104,6 +105,7 @@ export class FaultFile implements DiskFile {
   close(): void {
     this.#use("close");
     this.#open = false;
+    this.#inode.openCount--;
     if (this.#inode.lockedBy === this) this.#inode.lockedBy = null;
   }
 

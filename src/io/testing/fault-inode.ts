@@ -47,6 +47,7 @@ export class FileInode {
   durable = new Content();
   pending: PendingChange[] = [];
   lockedBy: object | null = null;
+  openCount = 0;
   /** How many changes left `pending` so far; pending[0] is change number `settledChanges`. */
   #settledChanges = 0;
 
@@ -81,7 +82,12 @@ export class FileInode {
     }
     this.settle(this.changeCount);
     this.view.assign(this.durable);
+    this.closeAll();
+  }
+
+  closeAll(): void {
     this.lockedBy = null;
+    this.openCount = 0;
   }
 
   #tear(position: number, bytes: Uint8Array, random: SeededRandom): void {

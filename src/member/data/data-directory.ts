@@ -2,12 +2,12 @@
  * Prepares the data directory: creates it, checks that it is writable, and warns about unusual
  * permissions.
  */
-import { existsSync, readdirSync, rmSync, statSync, writeFileSync } from "node:fs";
+import { existsSync, readdirSync, rmSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { fileErrorText } from "../../base/file-error-text.ts";
 import { FORMER_MEMBER, memberPaths, UNFINISHED_RESTORE } from "../../base/member-paths.ts";
 import { BunDisk } from "../../io/bun/index.ts";
-import { DiskError, type Logger } from "../../io/index.ts";
+import { DiskError, isNoSpace, type Logger } from "../../io/index.ts";
 import { ConfigProblem } from "../settings/config-problem.ts";
 import { misplacedMember } from "./misplaced-member.ts";
 import { finishMemberMove } from "./move-member.ts";
@@ -44,15 +44,17 @@ export function prepareDataDirectory(
       warnOfOddities(path, before.mode, log);
     }
   } catch (error) {
+    if (isNoSpace(error)) throw error;
     if (error instanceof DiskError && error.operation !== "mkdir") return refusal(error.message);
     return refusal(fileErrorText("mkdir", path, error));
   }
   const probe = join(path, ".touch");
   try {
-    writeFileSync(probe, "");
+    new BunDisk().open(probe, { create: true }).close();
     rmSync(probe);
   } catch (error) {
-    return refusal(fileErrorText("open", probe, error));
+    // A member may be able to start without creating a file.
+    if (!isNoSpace(error)) return refusal(fileErrorText("open", probe, error));
   }
   return null;
 }

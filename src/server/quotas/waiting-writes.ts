@@ -12,11 +12,12 @@ import {
 import type { Clock } from "../../io/index.ts";
 import { isLargeTxn } from "../../state/machine/index.ts";
 import type { MemoryGuard } from "../memory/memory-guard.ts";
+import { logLimits } from "../replication/log-limits.ts";
 import { keptMessage, messageBytes } from "../requests/kept-message.ts";
 
 interface WaitingWritesParts {
   readonly clock: Clock;
-  readonly memory: Pick<MemoryGuard, "shares">;
+  readonly memory: Pick<MemoryGuard, "shares" | "limitBytes">;
   readonly recordExpiry: { noteRejection(): void };
   readonly timeoutMs: number;
 }
@@ -75,7 +76,9 @@ export class WaitingWrites {
     retry: (request: Request) => void,
   ): void {
     const { clock, memory, timeoutMs } = this.#parts;
-    if (this.#memoryBytes >= memory.shares.requestBytes) {
+    // The share shrinks under pressure, but the queue must still hold what the log would accept.
+    const { pendingBytes } = logLimits(memory.limitBytes);
+    if (this.#memoryBytes >= Math.max(memory.shares.requestBytes, pendingBytes)) {
       call.fail(errRequestTooManyRequests);
       return;
     }

@@ -5,6 +5,7 @@
  */
 import { type MemberPaths, memberPaths } from "../../base/member-paths.ts";
 import type { Database } from "../../database/index.ts";
+import { DiskError } from "../../io/index.ts";
 import { isEtcdLog } from "../../migrate/index.ts";
 import { NO_MEMBERS } from "../../raft/index.ts";
 import { WriteAheadLog } from "../../wal/index.ts";
@@ -59,12 +60,15 @@ export function bootstrap(options: BootstrapOptions): Bootstrapped {
     logLock ??= takeForMember(options, { walDirectory }).logLock!;
     const started =
       first === null ? restart(options, database, paths) : start(options, database, paths, first);
+    database.rewriteMeta();
     tieToLog(options, database, started.memberId);
     started.wal.onClosed = logLock.close.bind(logLock);
     return started;
   } catch (error) {
     logLock?.close();
-    database?.close();
+    // A commit that has failed is still open.
+    if (error instanceof DiskError) database?.abandon(error, () => {});
+    else database?.close();
     throw error;
   }
 }

@@ -3,7 +3,7 @@
  * of the server uses only `edge`.
  */
 
-import type { Services } from "../../api/index.ts";
+import type { EtcdError, Services } from "../../api/index.ts";
 import { takeOnce } from "../../base/once.ts";
 import { attempt, type Timer } from "../../io/index.ts";
 import type { PeerAddress } from "../../peer/index.ts";
@@ -367,6 +367,20 @@ export class Member {
     } catch (error) {
       if (!parts.corruption.contain(error)) throw error;
     }
+  }
+
+  /** Stops at once without using the disk, and fails all calls with `error`. The caller closes the files. */
+  abandon(error: EtcdError): void {
+    const { parts } = this;
+    parts.state.storage.database.freeze();
+    parts.checkpointer.end();
+    this.openFeed().reject(error);
+    this.#leadershipTimer?.cancel();
+    if (!this.#stopped) {
+      this.#stopped = true;
+      parts.list.stop();
+    }
+    this.flushAuditLog();
   }
 
   /**

@@ -13,6 +13,8 @@ export interface StageRunOptions {
   readonly seed: number;
   /** Replaces the kind of run that the seed draws. */
   readonly focus?: string;
+  /** Keeps the real sizes of log segments. */
+  readonly hasRealLogs?: boolean;
   readonly traceSink?: (line: string) => void;
 }
 
@@ -26,7 +28,7 @@ export interface StageRun {
 const LIMITS = { ...RUN_LIMITS, events: 500_000 };
 
 export function runOnStage(
-  { seed, traceSink }: StageRunOptions,
+  { seed, traceSink, hasRealLogs }: StageRunOptions,
   operatorOf: (stage: Stage) => { run(): Promise<void> },
 ): StageRun {
   enableVerify(true);
@@ -42,9 +44,8 @@ export function runOnStage(
   });
   const violations = stage.violations.list;
   try {
-    const hasEnded = withSmallLogs(() =>
-      world.runUntil(100 * DAY_MS, () => isDone || violations.length > 0),
-    );
+    const run = () => world.runUntil(100 * DAY_MS, () => isDone || violations.length > 0);
+    const hasEnded = hasRealLogs ? run() : withSmallLogs(run);
     if (!hasEnded) stage.report("no-progress", "the operator waits forever");
   } catch (error) {
     if (!(error instanceof RunawayRun)) throw error;

@@ -6,18 +6,21 @@ import {
   decodeDeleteRangeRequest,
   decodeLeaseGrantRequest,
   decodePutRequest,
+  decodeRangeRequest,
   decodeTxnRequest,
   encodeCompactionRequest,
   encodeDeleteRangeRequest,
   encodeLeaseGrantRequest,
   encodePutRequest,
+  encodeRangeRequest,
   encodeTxnRequest,
   ProtoWriter,
 } from "../../../api/index.ts";
 import { newTestCall } from "../../testing/test-call.ts";
 
 export const VALUE = "v".repeat(20_000);
-const METHODS = {
+export const METHODS = {
+  range: ["kv", encodeRangeRequest, decodeRangeRequest],
   put: ["kv", encodePutRequest, decodePutRequest],
   txn: ["kv", encodeTxnRequest, decodeTxnRequest],
   deleteRange: ["kv", encodeDeleteRangeRequest, decodeDeleteRangeRequest],

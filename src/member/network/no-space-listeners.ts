@@ -1,0 +1,78 @@
+/** The listeners of a process that waits for disk space. They pass `/livez`, and reject the rest with the cause. */
+import { EtcdError, errNoSpace, GrpcCode } from "../../api/index.ts";
+import {
+  type FetchHandler,
+  GrpcServer,
+  handledMethods,
+  inflateGzip,
+  Listener,
+  type ListenerOptions,
+  sizedResponse,
+} from "../../http/index.ts";
+import { BunClock } from "../../io/bun/index.ts";
+import { Background } from "../../io/index.ts";
+import type { NoSpaceRequest } from "../platform.ts";
+import type { MemberHost } from "../running-member.ts";
+import { sharedPorts } from "../settings/urls.ts";
+import { prepareTls } from "./prepare-tls.ts";
+
+const METRICS = "# TYPE cairn_disk_full gauge\ncairn_disk_full 1\n";
+const PLAIN_TEXT = { "content-type": "text/plain; charset=utf-8" };
+
+export function noSpaceListeners(
+  { config, cause, hasPeers }: NoSpaceRequest,
+  { log, sockets = [] }: MemberHost,
+  connectionsMax: number,
+): Listener[] {
+  const clock = new BunClock();
+  const prepared = prepareTls(config, clock, log);
+  if ("failure" in prepared) return [];
+  const tls = prepared.certificates.client;
+  const reason = `the member is waiting for disk space: ${cause.message}`;
+  const message = `${errNoSpace.message}: ${reason}`;
+  const methods = handledMethods(({ clientStream }) => {
+    // Clients open watches and lease renewals again only after Unavailable.
+    const error = new EtcdError(clientStream ? GrpcCode.Unavailable : errNoSpace.code, message);
+    return (_request: never, call: { fail(error: EtcdError): void }) => call.fail(error);
+  });
+  const grpc = new GrpcServer({ clock, methods, inflate: inflateGzip });
+  const fetch: FetchHandler = (request) => {
+    const { pathname, searchParams: query } = new URL(request.url);
+    if (/^\/livez\b/.test(pathname)) return sizedResponse("ok\n", 200, PLAIN_TEXT);
+    if (pathname === "/metrics") return sizedResponse(METRICS, 200, PLAIN_TEXT);
+    if (pathname !== "/health")
+      return json(503, { error: message, code: errNoSpace.code, message });
+    // Older liveness probes use this form.
+    if (query.get("serializable") === "true") return json(200, { health: "true", reason: "" });
+    return json(503, { health: "false", reason: `DISK FULL: ${reason}` });
+  };
+  const background = new Background(clock);
+  const open = (url: string, extra: Partial<ListenerOptions>): Listener =>
+    new Listener({
+      url,
+      clock,
+      fetch,
+      background,
+      connectionsMax,
+      logger: log.named("http/listener"),
+      reusePort: config["socket-reuse-port"],
+      ...(tls === undefined ? {} : { tls }),
+      ...extra,
+    });
+  // The host's sockets can be used only once.
+  const clientPorts = [
+    ...sharedPorts(config["listen-client-urls"]).slice(sockets.length),
+    ...sharedPorts(config["listen-client-http-urls"]),
+  ];
+  return [
+    ...config["listen-metrics-urls"].map((url) => open(url, {})),
+    // etcd's client keeps sending a share of its writes to every member that accepts its connection.
+    ...clientPorts.map(({ url, alsoPlain }) =>
+      open(url, { alsoPlain, grpc, isHttp1Only: hasPeers }),
+    ),
+  ];
+}
+
+function json(status: number, body: object): Response {
+  return sizedResponse(`${JSON.stringify(body)}\n`, status, { "content-type": "application/json" });
+}

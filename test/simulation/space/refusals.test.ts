@@ -1,0 +1,106 @@
+/** The disks refuse space from the nth call on, for every n, and later relent. */
+import { expect, test } from "bun:test";
+import { testSeed, testShare } from "../../../src/io/testing/test-seed.ts";
+import { SETUPS, simulate } from "./cluster.ts";
+
+/** Starts a cluster, grows the log's segments, and shrinks them again. */
+async function work(cluster, isOver) {
+  await cluster.until("a leader", () => cluster.leader || isOver());
+  for (const [i, bytes] of [10, 200_000, 200_000, 10, 400_000, 600_000, 10].entries()) {
+    if (!isOver()) await cluster.put(`key${i}`, bytes);
+  }
+  if (!isOver()) cluster.leader?.member.parts.defragmenter.run(() => {});
+  await cluster.stage.sleep(300);
+}
+
+/** Returns the number of calls that the first member made before its disk relented. */
+function refuseFrom(setup, first) {
+  let calls = 0;
+  let writesInRow = 0;
+  simulate({ ...setup, seed: testSeed + (first % 1000 || 0) }, async (cluster) => {
+    // Equal disks fill together, and otherwise one fills alone.
+    const disks = cluster.instances.slice(0, first % 5 < 3 ? 3 : 1).map(({ disk }) => disk);
+    for (const disk of disks) {
+      const { freeBytes } = disk;
+      disk.freeBytes = (path) =>
+        calls > first && !setup.isReportFalse ? 0 : freeBytes.call(disk, path);
+      disk.refuse = (operation) => {
+        if (operation === "read" || operation === "list") return null;
+        if (disk === disks[0]) {
+          // The later pages of a commit are like its second one.
+          writesInRow = operation === "write" ? writesInRow + 1 : 0;
+          if (writesInRow <= 2) calls++;
+        }
+        return calls <= first ? null : setup.isReportFalse ? "EDQUOT" : "ENOSPC";
+      };
+    }
+    await work(cluster, () => cluster.restarts > 0);
+    await cluster.stage.sleep((first % 3 || 0) * 1000);
+    for (const disk of disks) {
+      disk.refuse = () => null;
+      delete disk.freeBytes;
+    }
+    await cluster.until("a write", async () => (await cluster.put("resumed", 10)) === null);
+    await cluster.ready();
+    // This loses the pages of a failed sync, unless they were written again.
+    cluster.cutPower();
+    cluster.start();
+    await cluster.ready();
+    await cluster.check();
+  });
+  return calls;
+}
+
+const tried = testShare < 1 ? [SETUPS[0]] : SETUPS;
+
+test.each(tried)(
+  "members lose nothing and resume by themselves: %j",
+  (setup) => {
+    const calls = refuseFrom(setup, Infinity);
+    expect(calls).toBeGreaterThan(80);
+    // On CI, the four setups of each size share the calls. With CAIRN_SHARE=4, each one tries all of them.
+    const step = Math.ceil(4 / testShare);
+    for (let first = (testSeed + SETUPS.indexOf(setup)) % step; first < calls; first += step) {
+      try {
+        refuseFrom(setup, first);
+      } catch (error) {
+        throw new Error(`refusing from call ${first}: ${error.message}`);
+      }
+    }
+  },
+  300_000,
+);
+
+test("a member can be stopped while it waits for space, and when its stop is refused space", () => {
+  simulate({ size: 1 }, async (cluster) => {
+    for (const writes of [true, false]) {
+      await cluster.ready();
+      await cluster.put(`key-${writes}`, 10);
+      cluster.leader.disk.refuse = (operation) => (operation === "write" ? "ENOSPC" : null);
+      if (writes)
+        expect((await cluster.put("refused", 10)).message).toContain("disk space: write /data");
+      await cluster.stop();
+      cluster.start();
+    }
+    await cluster.ready();
+    await cluster.check();
+  });
+});
+
+test.skipIf(testShare < 1)(
+  "--force-new-cluster applies to the first member that gets the space to start",
+  () => {
+    simulate({ size: 3 }, async (cluster) => {
+      await cluster.ready();
+      await cluster.stop();
+      cluster.setup.flags = { "force-new-cluster": true };
+      cluster.start();
+      const [survivor, ...others] = cluster.instances;
+      for (const other of others) other.kill();
+      survivor.disk.refuse = (operation) => (operation === "write" ? "ENOSPC" : null);
+      await cluster.until("a restart", () => cluster.restarts > 0);
+      survivor.disk.refuse = () => null;
+      await cluster.until("a write", async () => (await cluster.put("key", 10)) === null);
+    });
+  },
+);
