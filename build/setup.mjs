@@ -1,11 +1,12 @@
-// Brings a fresh clone to a working state on a machine that has only Node and npm: installs the pinned packages (Bun
-// among them) when they are missing or not those of the lock file, and checks that Bun runs.
+// Brings a fresh clone to a working state on a machine that has either Bun, or Node and npm: installs the pinned
+// packages (Bun among them) when they are missing or not those of the lock file, and checks that the pinned Bun runs.
+// Bun always installs all packages. With npm, these flags select a part:
 //
 //   --member    only what a member runs with, half of all
 //   --build     also the credential libraries of the clouds, which the executable contains
 import { execFileSync, spawnSync } from "node:child_process";
 import { existsSync, readFileSync } from "node:fs";
-import { dirname, join } from "node:path";
+import { basename, dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 
 const OF_MEMBER = ["bun", "cbor-x", "diff", "hono", "pino", "yaml", "zod"];
@@ -23,10 +24,11 @@ const all = Object.keys(devDependencies);
 
 /** Whether what is installed has the versions of the lock file. Git changes the times of files, so they say nothing. */
 function isFresh() {
-  if (!isThere(".package-lock.json")) return false;
-  const locked = read("package-lock.json").packages;
-  const installed = Object.entries(read("node_modules", ".package-lock.json").packages);
-  return installed.every(([path, { version }]) => (locked[path]?.version ?? version) === version);
+  // An interrupted installation has not linked the commands yet.
+  if (!isThere(".bin")) return false;
+  return Object.entries(read("package-lock.json").packages)
+    .filter(([path]) => path !== "" && existsSync(join(root, path, "package.json")))
+    .every(([path, { version }]) => read(path, "package.json").version === version);
 }
 
 const libraries = all.filter((name) => CREDENTIAL_LIBRARY.test(name));
@@ -39,16 +41,23 @@ const ofMember = [
   ...(isBuild || libraries.every(isThere) ? libraries : ["@smithy/core"]),
 ];
 
-if (!isFresh() || !(onlyMember ? ofMember : all).every(isThere)) {
-  // Other package managers set this variable to their own program.
-  const npm = process.env.npm_execpath;
-  const [command, lead] = npm?.endsWith("npm-cli.js") ? [process.execPath, [npm]] : ["npm", []];
+/** Returns the command that installs the packages with Bun if Bun started this script, and with npm otherwise. */
+function installCommand() {
+  const manager = process.env.npm_execpath ?? "";
+  if (process.versions.bun !== undefined) return [process.execPath, "install"];
+  if (basename(manager).startsWith("bun")) return [manager, "install"];
+  const npm = manager.endsWith("npm-cli.js") ? [process.execPath, manager] : ["npm"];
   const wanted = ofMember.map((name) => `${name}@${devDependencies[name]}`);
   // The tools are needed even if the project that installs this one from git omits its own.
   const args = onlyMember
     ? ["install", "--no-save", "--omit=dev", "--save-prod", ...wanted]
     : [isThere(".package-lock.json") ? "install" : "ci", "--include=dev", "--include=optional"];
-  execFileSync(command, [...lead, ...args, "--no-audit", "--no-fund", "--loglevel=error"], {
+  return [...npm, ...args, "--no-audit", "--no-fund", "--loglevel=error"];
+}
+
+if (!isFresh() || !(onlyMember ? ofMember : all).every(isThere)) {
+  const [command, ...args] = installCommand();
+  execFileSync(command, args, {
     cwd: root,
     // `npm pack --os=… --cpu=…` packs for another machine, but on this one.
     env: {
@@ -56,6 +65,8 @@ if (!isFresh() || !(onlyMember ? ofMember : all).every(isThere)) {
       npm_config_os: undefined,
       npm_config_cpu: undefined,
       npm_config_libc: undefined,
+      // Bun would keep the prefix of a project that installs this one, and `prepare` would start another build.
+      npm_config_local_prefix: root,
     },
     stdio: ["ignore", 2, 2],
   });

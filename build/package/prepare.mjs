@@ -7,16 +7,17 @@
 //   Bun      `prepare` in the project's node_modules
 //
 // All of them need one package with the executable inside. Only a user's own `npm pack` writes a package for each
-// platform, and `npm install` inside of a clone builds nothing.
+// platform, and `npm install` or `bun install` inside of a clone builds nothing.
 import { execFileSync } from "node:child_process";
 import { cpSync, mkdtempSync, realpathSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { dirname, join, sep } from "node:path";
+import { basename, dirname, join, sep } from "node:path";
 import { fileURLToPath } from "node:url";
 
 const root = realpathSync(join(dirname(fileURLToPath(import.meta.url)), "..", ".."));
 const { env } = process;
 const isNpm = env.npm_execpath?.endsWith("npm-cli.js") === true;
+const isBun = basename(env.npm_execpath ?? "").startsWith("bun");
 
 function build(mode, cwd = root) {
   // Yarn takes the name of the packed file from the standard output.
@@ -45,7 +46,7 @@ if (process.argv.includes("--pack")) {
   const isForYarn = env.BERRY_BIN_FOLDER !== undefined;
   const isRelease = isNpm && ["pack", "publish"].includes(env.npm_command) && !isForYarn;
   build(isRelease ? "--release" : "--whole");
-} else if (!isNpm || realpathSync(env.npm_config_local_prefix) !== root) {
+} else if (!(isNpm || isBun) || realpathSync(env.npm_config_local_prefix) !== root) {
   if (root.split(sep).includes("node_modules")) buildInCopy();
   else build("--whole");
 }

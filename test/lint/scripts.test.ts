@@ -2,7 +2,7 @@
 
 import { expect, test } from "bun:test";
 import { readFileSync } from "node:fs";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import { repositoryDirectory } from "../support/reference.ts";
 import { layers } from "./layers.ts";
 
@@ -13,6 +13,19 @@ test("a script that needs installed packages installs them first", () => {
     return !needsNodeOnly && !/^node build\/setup.mjs (--member |--build )?&& /.test(script);
   });
   expect(wrong).toEqual([]);
+});
+
+test("every installed package has a version of the lock file, whichever program installed it", () => {
+  const read = (path) => JSON.parse(readFileSync(join(repositoryDirectory, path), "utf8"));
+  const idOf = (path, { version }) => `${path.split("node_modules/").at(-1)}@${version}`;
+  const locked = Object.entries(read("package-lock.json").packages).map((entry) => idOf(...entry));
+  const installed = ["*", "@*/*"]
+    .flatMap((name) => [
+      ...new Bun.Glob(`node_modules/${name}/package.json`).scanSync(repositoryDirectory),
+    ])
+    .map((path) => idOf(dirname(path), read(path)));
+  expect(installed).not.toEqual([]);
+  expect(installed.filter((id) => !locked.includes(id))).toEqual([]);
 });
 
 test("`npm start` installs every package that a member imports", () => {

@@ -1,6 +1,7 @@
 // How tests run cairn: the binary named by CAIRN_BINARY, else the compiled dist/cairn when it is newer
 // than every source file, else the sources. One answer for all tests of a run.
 
+import { execFileSync } from "node:child_process";
 import { existsSync, readdirSync, statSync } from "node:fs";
 import { basename, dirname, join, resolve } from "node:path";
 import { repositoryDirectory } from "./reference.ts";
@@ -47,6 +48,13 @@ export function cairnBinary(): string | null {
   const compiled = join(repositoryDirectory, "dist", "cairn");
   isCompiledFresh ??= existsSync(compiled) && isFresh(compiled);
   return isCompiledFresh ? compiled : null;
+}
+
+/** Builds dist/cairn, unless the tests already have a compiled program. */
+export function buildIfOutdated(): void {
+  if (cairnBinary() !== null) return;
+  execFileSync(process.execPath, [join(repositoryDirectory, "build", "compile.ts")]);
+  isCompiledFresh = true;
 }
 
 function isFresh(program: string): boolean {

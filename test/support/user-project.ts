@@ -13,7 +13,11 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { writeLibrary } from "../../build/client/main.ts";
+import { hasProgram } from "./other-program.ts";
 import { repositoryDirectory } from "./reference.ts";
+
+/** The runtime for programs that work on both Node and Bun. */
+export const RUNTIME = hasProgram("node") ? "node" : process.execPath;
 
 /** Creates a temporary project with the ES modules and the compiled executable, and returns its directory. */
 export async function createProject() {
@@ -26,7 +30,7 @@ export async function createProject() {
 }
 
 /** Starts a program in which `kv` is the opened location. `exited` resolves with its exit code or signal. */
-export function startProgram(project, location, body, runtime = "node", env = {}) {
+export function startProgram(project, location, body, runtime = RUNTIME, env = {}) {
   const code = `import { open } from "cairn-kv"; const kv = await open(${JSON.stringify(location)}); ${body}`;
   const args = runtime === "node" ? ["--input-type=module", "-e", code] : ["-e", code];
   const child = spawn(runtime, args, { cwd: project, env: { ...process.env, ...env } });

@@ -25,6 +25,8 @@ test("the command to try belongs to the one that started the member", () => {
   const url = "http://localhost:2379";
   expect(greet(url, "cairn", {}, "off")).not.toContain("browser");
   expect(greet(url, "./cairn")).toContain("terminal: ./cairn ctl put");
+  const bunStart = { npm_lifecycle_event: "start", npm_config_user_agent: "bun/1.5.0 npm/?" };
+  expect(greet(url, "bun", bunStart)).toContain("terminal: bun run --silent ctl put");
 });
 
 test("the command of an npm package is named by its path, never by a name in a registry", () => {

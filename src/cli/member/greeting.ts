@@ -48,7 +48,8 @@ export function otherPortsOf(
 ): string {
   const urls = [...config["listen-client-urls"], ...config["listen-peer-urls"]].join();
   if (!problem.includes("address already in use") || urls !== DEFAULT_URLS) return "";
-  const how = environment.npm_lifecycle_event === "start" ? ": npm start --" : ", add:";
+  const scripts = packageScriptsOf(environment);
+  const how = scripts === null ? ", add:" : `: ${scripts.start}`;
   return (
     "These ports are in use by another program, possibly etcd. To " +
     `use different ports${how} ${OTHER_PORTS}\n`
@@ -60,8 +61,17 @@ function clientOf(
   program: string,
   environment: Readonly<Record<string, string | undefined>>,
 ): string {
-  if (environment.npm_lifecycle_event === "start") return "npm run --silent ctl --";
-  return `${program} ctl`;
+  return packageScriptsOf(environment)?.ctl ?? `${program} ctl`;
+}
+
+/** Returns the commands of the package manager whose `start` script runs this member, or null if there is none. */
+function packageScriptsOf(
+  environment: Readonly<Record<string, string | undefined>>,
+): { start: string; ctl: string } | null {
+  if (environment.npm_lifecycle_event !== "start") return null;
+  return environment.npm_config_user_agent?.startsWith("bun/")
+    ? { start: "bun start", ctl: "bun run --silent ctl" }
+    : { start: "npm start --", ctl: "npm run --silent ctl --" };
 }
 
 /** Returns the name that starts this program in another terminal. The command of an npm package is not on its PATH. */

@@ -10,7 +10,7 @@ const PROCESS_FOLDER = /^(examples|test\/(e2e|conformance|soak))\//;
 const PROCESS_HELPER =
   /support\/(cairn-command|cluster\/|member-process|reference-etcd|run-program|server-process)/;
 const PROCESS_CALL =
-  /\b(Bun\.which|\w+WithProgram|referenceProgram|describe(Long)?WithReference)\(/;
+  /\b(Bun\.which|hasProgram|\w+WithProgram|referenceProgram|describe(Long)?WithReference)\(/;
 
 export function phaseOf(path: string, source: string): string {
   const startsProcesses =

@@ -45,3 +45,17 @@ test("a complete run may not skip a test whose program is missing", () => {
   expect(skipReason({ file, name: "a cluster of cairn refuses > a stranger" })).toBeNull();
   expect(skipReason({ file, name: "a cluster of etcd refuses > a stranger" })).toBeString();
 });
+
+test("a plain bun test gives every file the long timeout", () => {
+  const directory = mkdtempSync(join(tmpdir(), "cairn-timeout-"));
+  try {
+    const files = ["a.test.ts", "b.test.ts"].map((name) => join(directory, name));
+    for (const file of files) writeFileSync(file, 'test("waits", () => Bun.sleep(20));');
+    // The flag stands in for Bun's default of five seconds.
+    const command = [process.execPath, "test", "--timeout=1", ...files];
+    const { stderr } = Bun.spawnSync(command, { cwd: repositoryDirectory, env: {} });
+    expect(String(stderr)).toContain(" 2 pass");
+  } finally {
+    rmSync(directory, { recursive: true });
+  }
+});
