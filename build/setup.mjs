@@ -4,10 +4,13 @@
 //
 //   --member    only what a member runs with, half of all
 //   --build     also the credential libraries of the clouds, which the executable contains
+//
+// A caller that starts the pinned Bun by its path passes --any-bun, so that an old Bun may run this script.
 import { execFileSync, spawnSync } from "node:child_process";
 import { existsSync, readFileSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
+import { rejectOldBun } from "./bun-version.mjs";
 
 const OF_MEMBER = ["bun", "cbor-x", "diff", "hono", "pino", "yaml", "zod"];
 const CREDENTIAL_LIBRARY = /^(@aws-sdk\/|@smithy\/|@azure\/|google-auth-library$)/;
@@ -84,3 +87,5 @@ if (version.status !== 0) {
   console.error("setup: Bun failed to start; delete node_modules and try again");
   process.exit(1);
 }
+// Without Node, `bun run` puts itself before the pinned Bun on the path.
+if (!process.argv.includes("--any-bun")) rejectOldBun();

@@ -22,7 +22,7 @@ const isBun = basename(env.npm_execpath ?? "").startsWith("bun");
 function build(mode, cwd = root) {
   // Yarn takes the name of the packed file from the standard output.
   const options = { cwd, stdio: ["ignore", 2, 2] };
-  execFileSync(process.execPath, ["build/setup.mjs"], options);
+  execFileSync(process.execPath, ["build/setup.mjs", "--any-bun"], options);
   const bun = join(cwd, "node_modules", "bun", "bin", "bun.exe");
   execFileSync(bun, ["build/package/main.ts", mode], options);
 }
@@ -49,4 +49,7 @@ if (process.argv.includes("--pack")) {
 } else if (!(isNpm || isBun) || realpathSync(env.npm_config_local_prefix) !== root) {
   if (root.split(sep).includes("node_modules")) buildInCopy();
   else build("--whole");
+} else if (isBun) {
+  // Older versions write this file in spite of bunfig.toml, and it would then hide changes of package-lock.json.
+  rmSync(join(root, "bun.lock"), { force: true });
 }

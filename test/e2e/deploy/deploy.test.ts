@@ -157,6 +157,7 @@ testWithProgram("shellcheck", "shellcheck", "shellcheck finds nothing in the scr
     "deploy/systemd/recover.sh",
     "test/e2e/deploy/stand-ins.sh",
     ".ci/run",
+    ".ci/bun-only",
     ".ci/checkers",
     ".ci/delay-archive",
     ...engines,
