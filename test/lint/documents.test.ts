@@ -94,11 +94,18 @@ test("no message or alert names a page that has moved", () => {
   expect(wrong.map(({ path }) => path)).toEqual([]);
 });
 
+test("the rollback procedure returns to the previous release", () => {
+  const textOf = (page) => documents.find(({ path }) => path === page).text;
+  const releases = textOf("CHANGELOG.md").match(/(?<=^## )[\d.]+/gm);
+  const previous = releases.find((version) => version !== manifest.version);
+  expect(textOf("docs/guides/upgrading.md")).toContain(`/opt/cairn-${previous}/deploy`);
+});
+
 test("of the pages for users, only the changelog and the upgrade guide name old releases", () => {
   const wrong = documents
     .filter(({ path }) => /^(README|deploy\/|docs\/(?!internals\/|guides\/upgrading))/.test(path))
     .flatMap(({ path, text }) =>
-      (text.match(/(?<![\d.])0\.\d+\.\d+(?!\.?\d)/g) ?? [])
+      (text.match(/(?<![\d.]|etcd-operator )0\.\d+\.\d+(?!\.?\d)/g) ?? [])
         .filter((version) => version !== manifest.version)
         .map((version) => `${path}: ${version}`),
     );

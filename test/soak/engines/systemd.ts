@@ -6,12 +6,11 @@
 import { cpSync, realpathSync } from "node:fs";
 import { join } from "node:path";
 import manifest from "../../../package.json" with { type: "json" };
-import { PREVIOUS, previousProgram } from "../../e2e/chart/previous-release.ts";
 import { allCommandBlocks } from "../../e2e/documents/command-blocks.ts";
 import { ENGINES } from "../../e2e/documents/page-steps.ts";
 import { stepOf } from "../../e2e/documents/steps.ts";
 import { referenceProgram } from "../../support/reference.ts";
-import { extractRelease } from "../../support/released-program.ts";
+import { extractRelease, releasedProgram } from "../../support/released-program.ts";
 import { Checks, Machine, Pages, prepareDebian, runOrThrow } from "./machines.ts";
 import { unpackedRelease } from "./release.ts";
 
@@ -136,7 +135,7 @@ function upgrade(): void {
     second.do("curl -sf http://127.0.0.1:2381/readyz");
   });
   checks.check("a rollback of all members, and another upgrade", () => {
-    const previous = "0.4.0";
+    const [previous, commit] = ["0.6.0", "f75b1bf"];
     const expectRelease = (version: string): void => {
       const curl = "curl -sf --cacert $ETCDCTL_CACERT --cert $ETCDCTL_CERT --key $ETCDCTL_KEY";
       for (const { address } of cluster) {
@@ -146,8 +145,8 @@ function upgrade(): void {
     };
     for (const machine of cluster) {
       const folder = machine.path(`opt/cairn-${previous}`);
-      extractRelease(PREVIOUS[previous], ["deploy/systemd"], folder);
-      cpSync(previousProgram(previous), join(folder, "etcd"));
+      extractRelease(commit, ["deploy/systemd"], folder);
+      cpSync(releasedProgram(commit), join(folder, "etcd"));
     }
     first.do("etcdctl put before-rollback kept");
     first.do(pages.take("docs/guides/upgrading.md", "for n in 1 2 3"));
