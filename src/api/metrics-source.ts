@@ -4,6 +4,7 @@
  * names.
  */
 import { Counter, exponentialBuckets, Gauge, Histogram, Labelled } from "../base/metrics.ts";
+import { RecentMedian } from "../base/recent-median.ts";
 
 /** State of a member at one moment. Totals count since the process started. */
 export interface MemberSample {
@@ -216,6 +217,7 @@ export class MemberInstruments {
   /** Null without an archive. */
   archive: ArchiveState | null = null;
   readonly walFsyncSeconds = new Histogram(exponentialBuckets(0.001, 2, 14));
+  readonly recentSyncSeconds = new RecentMedian();
   readonly walWriteSeconds = new Histogram(exponentialBuckets(0.001, 2, 14));
   readonly backendCommitSeconds = new Histogram(exponentialBuckets(0.001, 2, 14));
   /** Parts of a commit: merging small pages, assigning new pages, and writing them. */

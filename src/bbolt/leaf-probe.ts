@@ -1,5 +1,5 @@
 /**
- * Finds the leaf that occupies a given page of the file, so that a random page selects a leaf in proportion to its size.
+ * Finds the leaf that occupies a given page, so that a random page selects a leaf in proportion to its size.
  *
  * Only the start of each entry is read, and no checksum is verified. The file may also change between two steps. The
  * entries are therefore only hints, which the caller must confirm from another source.

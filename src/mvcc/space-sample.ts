@@ -1,6 +1,6 @@
 /**
  * Estimates which prefixes take the space of a store, by sampling bytes. The index knows the sizes of the current
- * values, so large ones are always counted. The history is found by probing pages all over the database file, so it does
+ * values, so large ones are always counted. The history is found by probing pages all over the file, so it does
  * not matter how many keys it belongs to, or what has become of them. The work is bounded, and done in steps.
  */
 import { budget, type Steps } from "../base/budget.ts";

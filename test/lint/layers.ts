@@ -37,7 +37,7 @@ export const layers: Readonly<Record<string, Layer>> = {
   raft: layer([]),
   "self-managed": layer([]),
   "inspect/kubernetes": layer(["api"]),
-  "inspect/doctor": layer(["api"]),
+  "inspect/doctor": layer(["api"], ["zod/mini"]),
   transfer: layer(["api"]),
   wal: layer(["io"], [], ["raft"]),
   bbolt: layer(["io"]),

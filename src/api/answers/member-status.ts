@@ -88,6 +88,9 @@ export const memberStatus = z.strictObject({
   alarms: z.array(z.string()).check(z.describe("Types of the active alarms, such as NOSPACE.")),
   isMemoryFull: z.boolean(),
   isDiskStalled: z.boolean(),
+  awaitsRestore: z
+    .optional(z.boolean())
+    .check(z.describe("Whether no keys are served because of --await-restore. Requires a login.")),
   management: z.optional(management).check(z.describe("Present with --self-managed.")),
   user: z.nullable(z.string()).check(z.describe("Authenticated user who sent the request.")),
   isRoot: z

@@ -40,6 +40,7 @@ export function readMemberStatus(
     alarms: [...new Set(alarms)],
     isMemoryFull: api.health.isMemoryFull(),
     isDiskStalled: api.health.stalledDiskMs() > 0,
+    awaitsRestore: isAnonymous ? undefined : member.awaitsRestore(),
     management: managementOf({ member, config }) ?? undefined,
     user,
     isRoot: !access.isOn() || access.refuse(context, "root") === null,

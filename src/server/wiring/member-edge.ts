@@ -59,6 +59,8 @@ export interface MemberEdge {
   readonly readTop: MemberUsage["read"];
   readonly restores: RestoreParts["restores"];
   readonly restoreAs: RestoreParts["restoreAs"];
+  /** Returns whether the member serves no keys because of --await-restore. */
+  readonly awaitsRestore: () => boolean;
   readonly load: () => LoadReport;
   /** Answers questions of this name from other members. */
   readonly answerPeers: PeerRequests["register"];
@@ -115,6 +117,7 @@ export function edgeOf(options: MemberOptions, parts: BuiltParts & RestoreParts)
     load: () => load.report(),
     answerPeers: (name, handler) => parts.peerRequests.register(name, handler),
     hash: (revision, done) => hashes.compute(revision, done),
+    awaitsRestore: parts.awaitsRestore,
     sample: () => sampleOf(options, parts),
     catchUp: (done) => reads.wait(done),
     disarm: (alarm) =>

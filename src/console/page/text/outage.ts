@@ -41,6 +41,12 @@ export function outageOf(status: MemberStatus): Outage | null {
       cause: `${name} can reach ${connected}, including itself. The rest of the cluster may still be working.`,
     };
   }
+  if (status.awaitsRestore) {
+    return {
+      consequence: "No keys are served: the cluster was started with --await-restore.",
+      cause: "An administrator has to restore an archive or a snapshot.",
+    };
+  }
   if (alarms.includes("CORRUPT")) {
     return {
       consequence: "Requests are rejected: the cluster has detected data corruption.",
