@@ -1,32 +1,34 @@
 /** Steps for the pages that developers read: the quick start, the concepts, the client and HTTP. */
-import type { Pages } from "./page-steps.ts";
+import { type Pages, RESTORE_VARIES, STOP_JOB } from "./page-steps.ts";
 
 export const ONE_MEMBER = `etcd --data-dir /tmp/m 2>/tmp/log &
 until curl -sf localhost:2379/health >/dev/null; do sleep 0.1; done`;
+/** What the pages on concepts ask for when their examples need an empty store. */
+const NEW_MEMBER = ONE_MEMBER.replace("etcd --data-dir /tmp/m", "cairn server --in-memory");
+const STOP_WATCH = "kill -9 %cairn\\ ctl";
+const STOP_MEMBER = "kill %cairn\\ server; wait";
 
 const BUILT = "the test suite builds the executable before it runs";
 const PACKAGES = "`npm run packages` does the same";
 
 export const DEVELOPER_PAGES: Pages = {
   "docs/getting-started/quick-start.md": {
+    follows: "README.md",
+    before: STOP_JOB,
     steps: {
-      "npm run build": { elsewhere: BUILT },
-      "cairn server": { until: /listens on/ },
-      "cairn ctl put": { says: /^\/app\/size\n42$/m },
-      "curl -X PUT": { says: /blue/ },
-      "cairn ctl history": { says: /^\/app\/color\nred$/m },
+      "bun run build": { elsewhere: BUILT },
+      "cairn server": { until: /In another terminal.*\n/ },
       "cairn ctl watch": { until: /blue/ },
-      "cairn ctl lock": { says: /^I have the lock$/m },
-      // The reader has stopped the watch, and has taken longer than the archive's interval.
-      "cairn ctl del": {
-        before: `kill -9 %cairn\\ ctl
-until cairn archive test-restore "file://$PWD/default.archive" --revision 4; do sleep 0.2; done`,
-        says: /^\/app\/color\nblue\n\/app\/size\n42$/m,
+      "cairn ctl lock": { before: STOP_WATCH },
+      // The reader has taken longer than the archive's interval.
+      "cairn ctl restore": {
+        before: `until cairn archive test-restore "file://$PWD/quick-start.archive" --revision 4; do sleep 0.2; done`,
+        varies: RESTORE_VARIES,
       },
     },
   },
   "docs/concepts/data-model.md": {
-    before: ONE_MEMBER,
+    before: NEW_MEMBER,
     steps: {
       "cairn ctl put /app/color red": { says: /^\/app\/size\n42\n(?!\/apple)/m },
       "cairn ctl put /app/color blue": { says: /^red$/m },
@@ -34,27 +36,30 @@ until cairn archive test-restore "file://$PWD/default.archive" --revision 4; do 
     },
   },
   "docs/concepts/watches.md": {
-    before: ONE_MEMBER,
+    follows: "docs/concepts/data-model.md",
+    before: `${STOP_MEMBER}\n${NEW_MEMBER}`,
     steps: { "cairn ctl put": { until: /PUT$.*^PUT$.*^DELETE$/ms } },
   },
   "docs/concepts/leases.md": {
-    before: ONE_MEMBER,
+    follows: "docs/concepts/watches.md",
+    before: STOP_WATCH,
     steps: {
       "lease=": { says: /attached keys\(\[\/services\/web\/1\]\)/ },
       "cairn ctl lease revoke": { says: /^"Count" : 0$/m },
     },
   },
   "docs/concepts/transactions.md": {
-    before: ONE_MEMBER,
+    follows: "docs/concepts/leases.md",
     steps: { "cairn ctl put": { says: /SUCCESS/ } },
   },
   "docs/concepts/consistency.md": {
-    before: ONE_MEMBER,
+    follows: "docs/concepts/transactions.md",
     steps: { "cairn ctl put": { says: /^color\nred\ncolor\nred$/m } },
   },
   "docs/concepts/quorum.md": { steps: { "cairn server": { until: /ready to serve client/ } } },
   "docs/concepts/compaction.md": {
-    before: ONE_MEMBER,
+    follows: "docs/concepts/consistency.md",
+    before: `${STOP_MEMBER}\n${NEW_MEMBER}`,
     steps: {
       "cairn ctl put": { says: /^green$/m },
       "cairn ctl get": {

@@ -1,9 +1,11 @@
 // Every command block of the pages that users read runs as it stands, from an empty machine, in a shell like theirs.
+// A page that follows another one starts in the state that the other one leaves.
 
 import { expect, test } from "bun:test";
 import { isChosen } from "../../support/long-test.ts";
 import { referenceDirectory } from "../../support/reference.ts";
 import { allCommandBlocks } from "./command-blocks.ts";
+import { comparableOutput } from "./comparable-output.ts";
 import { PAGES, stepOf } from "./steps.ts";
 import { missingForTerminals, UserTerminal } from "./user-terminal.ts";
 
@@ -27,23 +29,51 @@ test("what the table says of blocks is about blocks that are there", () => {
   expect(unknown).toEqual([]);
 });
 
-for (const page of pages) {
-  const { before, needsReference } = PAGES[page] ?? {};
-  const lacksReference = needsReference === true && referenceDirectory() === null;
-  const why = lacksReference ? "the reference etcd is not here" : missing;
-  const name = `the commands of ${page} work${why && ` (skipped: ${why})`}`;
-  test.concurrent.skipIf(why !== "" || !isChosen(page))(name, async () => {
+test("outputs may differ in times, IDs and measurements, but not in revisions or values", () => {
+  const shown = "8e9e05c52164694d wrote red at revision 4, 2026-12-30T03:41:14Z, in 1.5 ms";
+  const printed = "91bc3c398fb3c14  wrote red at revision 4, 2027-01-02T10:00:00.250Z, in 12 ms\n";
+  expect(comparableOutput(printed)).toBe(comparableOutput(shown));
+  for (const wrong of [shown.replace("red", "blue"), shown.replace("revision 4", "revision 5")]) {
+    expect(comparableOutput(wrong)).not.toBe(comparableOutput(shown));
+  }
+});
+
+/** Returns the pages that lead to a page, followed by that page. */
+function readingOrder(page) {
+  const previous = PAGES[page]?.follows;
+  return previous === undefined ? [page] : [...readingOrder(previous), page];
+}
+
+async function runBlock(terminal, block) {
+  const step = stepOf(block);
+  if (step.before !== undefined) await terminal.type(step.before);
+  let { text } = block;
+  for (const [word, own] of Object.entries(step.with ?? {})) text = text.replaceAll(word, own);
+  const said = await terminal.type(text, step);
+  if (step.says !== undefined) expect(said).toMatch(step.says);
+  if (block.output !== undefined) {
+    const shown = comparableOutput(block.output, step.varies);
+    expect(comparableOutput(said, step.varies), `${block.page}:${block.line}\n${said}`).toBe(shown);
+  }
+  if (step.check !== undefined) await terminal.type(step.check);
+}
+
+const lastPages = pages.filter((page) => !pages.some((next) => PAGES[next]?.follows === page));
+for (const last of lastPages) {
+  const order = readingOrder(last);
+  const needsReference = order.some((page) => PAGES[page]?.needsReference);
+  const why =
+    needsReference && referenceDirectory() === null ? "the reference etcd is not here" : missing;
+  const name = `the commands of ${order.join(", then ")} work${why && ` (skipped: ${why})`}`;
+  test.concurrent.skipIf(why !== "" || !isChosen(last))(name, async () => {
     const terminal = new UserTerminal();
     try {
-      if (before !== undefined) await terminal.type(before);
-      for (const block of blocksHere.filter((each) => each.page === page)) {
-        const step = stepOf(block);
-        if (step.before !== undefined) await terminal.type(step.before);
-        let { text } = block;
-        for (const [word, own] of Object.entries(step.with ?? {}))
-          text = text.replaceAll(word, own);
-        const said = await terminal.type(text, step);
-        if (step.says !== undefined) expect(said).toMatch(step.says);
+      for (const page of order) {
+        const before = PAGES[page]?.before;
+        if (before !== undefined) await terminal.type(before);
+        for (const block of blocksHere.filter((each) => each.page === page)) {
+          await runBlock(terminal, block);
+        }
       }
     } finally {
       await terminal.close();

@@ -1,8 +1,18 @@
 /** The types and constants that the tables of steps share. */
+import { PHASE_TEXTS } from "../../../src/cli/ctl/restore/restore-text.ts";
 import type { Typing } from "./user-terminal.ts";
 
 /** Where the blocks run that need machines: `bun test/soak/engines/…`. */
 export const ENGINES = { systemd: "systemd", kubernetes: "kubernetes", chart: "chart" } as const;
+
+/** The progress lines of a slow restore, and its final revisions, which depend on the archive's timing. */
+export const RESTORE_VARIES = [
+  new RegExp(`^(${Object.values(PHASE_TEXTS).join("|")}).*$`, "gm"),
+  /(?<=(now at revision|--at) 10{7})\d\d/g,
+];
+
+/** Stops the program that the reader has left running, as Ctrl-C would. */
+export const STOP_JOB = "kill %%; wait";
 
 export interface Step extends Typing {
   /** What the reader has done by then. */
@@ -13,9 +23,15 @@ export interface Step extends Typing {
   readonly with?: Readonly<Record<string, string>>;
   /** What the reader must see. */
   readonly says?: RegExp;
+  /** Parts of the shown output that depend on the machine, beside times, IDs and measurements. */
+  readonly varies?: readonly RegExp[];
+  /** Commands that fail unless the block has done what the page promises. */
+  readonly check?: string;
 }
 
 export interface Page {
+  /** The page that the reader has just finished. This one continues in the same directory and terminal. */
+  readonly follows?: string;
   /** What the page takes for granted. */
   readonly before?: string;
   /** Whether it begins with a real etcd. */

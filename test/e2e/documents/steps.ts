@@ -1,7 +1,8 @@
 /** How the command blocks of the pages are run: one after the other, as they stand, but for those that are named here. */
+import { hasProgram } from "../../support/other-program.ts";
 import { type CommandBlock, commandBlocksOf } from "./command-blocks.ts";
 import { DEVELOPER_PAGES, ONE_MEMBER } from "./developer-steps.ts";
-import { ENGINES, type Pages, type Step } from "./page-steps.ts";
+import { ENGINES, type Pages, RESTORE_VARIES, STOP_JOB, type Step } from "./page-steps.ts";
 
 const { systemd, kubernetes, chart } = ENGINES;
 const containers = "needs a container engine";
@@ -14,6 +15,8 @@ const BUCKET = "s3://my-bucket/etcd-prod";
 const ARCHIVE = "file:///mnt/etcd-prod";
 /** Both hosts of the page stand for the member that the test has started. */
 const PROXIED = { "m1.example:2379": "127.0.0.1:12379", "m2.example:2379": "127.0.0.1:12379" };
+/** A package manager may exit before the member that its script has started. */
+const STOP_SCRIPT = `${STOP_JOB}; while grep -qs 'cli/mai[n].ts' /proc/[0-9]*/cmdline; do sleep 0.1; done`;
 const SERVES = { until: /ready to serve client requests/ };
 
 /** Three members with certificates of deploy/README.md, at the addresses that the pages use. */
@@ -85,15 +88,29 @@ kubectl() {
   esac
 }`;
 
-const [CREATE_CA, ONE_WITH_TLS, THREE_WITH_TLS] = commandBlocksOf("docs/guides/certificates.md");
+const [CREATE_CA, ONE_WITH_TLS] = commandBlocksOf("docs/guides/certificates.md");
 /** The commands of the guide to certificates, on which other pages build. */
 export const MEMBER_OF_THE_GUIDE = `${CREATE_CA.text}\n${ONE_WITH_TLS.text}`;
-const CLUSTER_OF_THE_GUIDE = `${CREATE_CA.text}\n${THREE_WITH_TLS.text}`;
+
+const EXPIRY_DATES = "cairn ctl endpoint status --cluster -w fields | grep '\"certificate for'";
+/** Open connections outlive a CA for some seconds, so only a restart shows at once whether the members trust each other. */
+const QUORUM_WITH_NEW_CA = `[ $(grep -c BEGIN certs/ca.crt) = 1 ]
+[ "$(cat certs/ca.key)" != "$(cat certs/old/ca.key)" ]
+cairn cert verify certs/{server,peer}-m{1,2,3}.crt
+jobs -p >/tmp/jobs; kill $(sed 's/^\\[[0-9]*\\][ +-]*//; s/ .*//' /tmp/jobs); wait
+for n in 1 2 3; do start $n; done
+until cairn ctl endpoint health; do sleep 0.2; done
+cairn ctl put greeting again`;
 
 const OPERATOR_PAGES: Pages = {
   "README.md": {
     steps: {
-      "npm start": { until: /listens on/ },
+      "npm start": hasProgram("npm")
+        ? { until: /terminal: npm run/, check: `npm run ctl -- get greeting; ${STOP_SCRIPT}` }
+        : { elsewhere: "needs npm" },
+      "bun start": { until: /terminal: bun run.*\n/ },
+      "curl localhost": { check: "bun run ctl get greeting | grep hello" },
+      "dist/cairn cert init": { before: STOP_SCRIPT, until: /listens on.*\n/ },
       "helm install": { elsewhere: chart },
     },
   },
@@ -115,16 +132,51 @@ const OPERATOR_PAGES: Pages = {
     },
   },
   "docs/guides/certificates.md": {
-    before: "mkdir /tmp/ssl",
+    follows: "docs/getting-started/quick-start.md",
+    before: `${STOP_JOB}; mkdir /tmp/ssl`,
     steps: {
       "cairn cert issue server solo": { says: /^OK$/m },
       "founders=": { says: /^OK$/m },
       // A local directory stands for that of the member.
       "for n in": { with: { scp: "cp", "root@10.0.0.$n:/etc/etcd/ssl": "/tmp/ssl" } },
-      "cairn ctl endpoint status": { says: /"certificate for members" : "20/ },
+      // The reader renews the certificates on a later day.
+      "cairn cert renew certs/": {
+        before: `${EXPIRY_DATES} >/tmp/dates`,
+        with: { renew: "renew --days 400" },
+      },
+      "cairn ctl endpoint status": {
+        says: /"certificate for members" : "20/,
+        check: `while ${EXPIRY_DATES} | grep -Ff /tmp/dates; do sleep 0.2; done`,
+      },
+      // The reader takes longer than the members need to reload their files.
+      "cairn cert verify --ca": {
+        before:
+          "until ETCDCTL_CACERT=certs/new/ca.crt cairn ctl endpoint health; do sleep 0.2; done",
+      },
+      "mkdir -p certs/old": { check: QUORUM_WITH_NEW_CA },
     },
   },
-  "docs/guides/self-managing.md": { before: CLUSTER_OF_THE_GUIDE },
+  "docs/guides/self-managing.md": {
+    follows: "docs/guides/certificates.md",
+    steps: {
+      "cairn ctl cluster resize": { check: "[ $(cairn ctl member list | grep -c started) = 3 ]" },
+    },
+  },
+  "docs/guides/production.md": {
+    steps: {
+      "cairn bench disk": {
+        before: "mkdir /var/lib/etcd",
+        // The pipe turns off the progress bar.
+        with: { "/etcd": "/etcd --seconds 0.5 --size 1M 2>&1 | cat" },
+        varies: [
+          /( +[\d.]+){7}$/gm,
+          /(?<=^fdatasync of "append )\d+/gm,
+          /^( +<= |Only \d+ fdatasync|This directory is in memory).*$/gm,
+          /(?<=^Verdict: )\w+|(?<=latency is ).*$/gm,
+        ],
+      },
+    },
+  },
   "docs/guides/troubleshooting.md": {
     before: ONE_MEMBER,
     steps: {
@@ -166,6 +218,9 @@ until curl -sf 10.0.0.3:2379/health >/dev/null; do sleep 0.1; done`,
   "docs/guides/tools.md": {
     before: ONE_MEMBER,
     steps: {
+      "cairn ctl history /app/mode": {
+        before: "etcdctl put /app/mode safe; etcdctl put /app/mode fast; etcdctl del /app/mode",
+      },
       "cairn ctl put /app/color": { says: /^moved 1 key/m },
       "cairn ctl export": { says: /^imported 2 keys/m },
       "cairn ctl search": { says: /^\/app\/color/m },
@@ -240,18 +295,24 @@ until curl -sf localhost:2379/health >/dev/null; do sleep 0.1; done`,
   "docs/guides/recovery.md": {
     before: `export ETCD_ARCHIVE=${ARCHIVE}\n${CONNECTED_CLUSTER}`,
     steps: {
-      "cairn ctl restore --at": {
+      "cairn ctl restore --dry-run": {
         before: `until cairn archive test-restore ${ARCHIVE}; do sleep 0.2; done
 etcdctl put /app/color red; etcdctl put /app/size 42
 ETCDCTL_ENDPOINTS=https://10.0.0.1:2379 etcdctl snapshot save etcd.db; etcdctl put /app/color bad
 until cairn archive test-restore ${ARCHIVE} --revision 4; do sleep 0.2; done`,
+        with: { "10m": "3" },
+        varies: RESTORE_VARIES,
+      },
+      "cairn ctl restore --at": {
         with: { "10m": "3 --yes" },
+        check: "etcdctl get /app/color | grep -x red",
         says: /1 key changed: .*\/app\/color.*cairn ctl restore --at \d+/s,
       },
       "cairn ctl restore --snapshot": {
         before: "etcdctl del /app/size",
         with: { "etcd.db": "etcd.db --yes" },
         says: /1 key added: .*\/app\/size/,
+        check: "etcdctl get /app/size | grep -x 42",
       },
       "cairn ctl undelete --exact": {
         before: "etcdctl put /app/color bad; etcdctl put /app/extra 1",
@@ -274,6 +335,7 @@ etcdctl del /app/ --prefix`,
         before: EMPTY_CLUSTER_AFTER_LOSS,
         with: { [BUCKET]: `${ARCHIVE} --yes` },
         says: /2 keys added/,
+        check: "etcdctl get /app/size | grep -x 42",
       },
       "cairn util restore": {
         before: "unset ETCD_ARCHIVE ETCD_AWAIT_RESTORE",
@@ -314,7 +376,7 @@ for words in 'user add root:1' 'user grant-role root root' 'auth enable'; do
 done`,
         with: { "cairn cert issue client root": "true" },
       },
-      "etcdctl user passwd root": { answers: ["3", "3"] },
+      "etcdctl user passwd root": { answers: ["3", "3"], check: "etcdctl --user root:3 user list" },
     },
   },
 };

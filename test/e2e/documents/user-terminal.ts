@@ -4,6 +4,7 @@
  */
 
 import {
+  existsSync,
   mkdirSync,
   mkdtempSync,
   readdirSync,
@@ -58,11 +59,12 @@ export function missingForTerminals(): string {
 function fillWorkFolder(work: string): void {
   const dist = join(work, "dist");
   mkdirSync(dist, { recursive: true });
-  // The store of a member that was started here is the user's.
-  const left = ["dist", "default.etcd", "default.archive"];
+  // These belong to a developer who has followed the manual in this clone.
+  const leftOver = /^(dist|certs)$|\.(etcd|archive|log)$/;
   for (const name of readdirSync(repositoryDirectory)) {
-    if (!left.includes(name)) symlinkSync(join(repositoryDirectory, name), join(work, name));
+    if (!leftOver.test(name)) symlinkSync(join(repositoryDirectory, name), join(work, name));
   }
+  symlinkSync(process.execPath, join(dist, "bun"));
   const binary = cairnBinary();
   const source = join(repositoryDirectory, "src", "cli", "main.ts");
   for (const [name, role] of Object.entries(PROGRAMS)) {
@@ -91,6 +93,7 @@ export interface Typing {
 export class UserTerminal {
   readonly #scratch = mkdtempSync(join(tmpdir(), "cairn-user-"));
   readonly #process: Bun.Subprocess;
+  readonly #decoder = new TextDecoder();
   #output = "";
   #typed = 0;
   readonly #setUp: string;
@@ -105,7 +108,8 @@ export class UserTerminal {
     // The programs there can be links to others.
     const reference = given === null ? "" : dirname(realpathSync(join(given, "etcd")));
     const shell = SHELLS[Bun.which("zsh") === null ? "bash" : "zsh"];
-    const kept = [repositoryDirectory, work, reference];
+    const programs = [dirname(process.execPath), ...process.env.PATH.split(":")].filter(existsSync);
+    const kept = [repositoryDirectory, work, reference, ...programs];
     this.#process = Bun.spawn([...enterCommand(), "bash", "-c", PREPARE, "-", ...shell.command], {
       cwd: work,
       env: {
@@ -123,7 +127,7 @@ export class UserTerminal {
       terminal: {
         cols: 200,
         data: (_terminal, bytes) => {
-          this.#output += new TextDecoder().decode(bytes);
+          this.#output += this.#decoder.decode(bytes, { stream: true });
           this.#changed();
         },
       },
@@ -156,8 +160,10 @@ export class UserTerminal {
     }
     // A program that asked something may throw away what is typed before it ends.
     if (answers.length > 0) await this.#wait(isThrough, since);
+    let beforeSuspension: string | undefined;
     if (until !== undefined) {
       await this.#wait(() => until.test(since()) || FAILED.test(since()), since);
+      beforeSuspension = since().replaceAll(PROMPT, "");
       this.#write("\x1a");
       this.#write("bg");
     }
@@ -168,7 +174,7 @@ export class UserTerminal {
     const said = since().replace(`through-${number}\n`, "").replaceAll(PROMPT, "");
     const failed = FAILED.exec(said);
     if (failed !== null) throw new Error(`${failed[0]} after:\n${text}\n${said}`);
-    return said;
+    return beforeSuspension ?? said;
   }
 
   async close(): Promise<void> {
