@@ -45,6 +45,7 @@ async function run(line, { dataDirectory }) {
 
 const READERS = [
   "get DIR a",
+  "export DIR.out --data-dir=DIR",
   "hashkv DIR/member/snap/db",
   "repair --data-dir=DIR",
   "backup --data-dir=DIR --backup-dir=DIR.out",
@@ -53,7 +54,6 @@ const WRITERS = [
   "defrag --data-dir=DIR",
   "migrate --data-dir=DIR --target-version=3.5",
   "repair --data-dir=DIR --from-peers --endpoints=127.0.0.1:1",
-  "export DIR.out --data-dir=DIR",
 ];
 
 test.each([...READERS, ...WRITERS])("%s honors the owner record", async (line) => {
