@@ -2,6 +2,7 @@
  * Chooses the connection for the next call: round robin over the endpoints that are up, waiting while none
  * is. All endpoints are dialed while somebody waits, so that a dead first one costs nothing. Lost connections
  * are dialed again in the background, so that an alternative is ready when the next member fails.
+ * A member on which a call has timed out is avoided for a while, even if it responds to pings.
  */
 import { EtcdError, GrpcCode } from "../api/index.ts";
 import type { Timer } from "../io/index.ts";
@@ -11,6 +12,10 @@ import { type Endpoint, parseEndpoint } from "./endpoint.ts";
 import { isTlsByDefault } from "./options.ts";
 
 const WAITERS_MAX = 100_000;
+/** Several times the request timeout, so that a caller spends little of its time on a member that stays stuck. */
+const AVOID_MS = 30_000;
+/** Time for which no member is avoided after a preferred one was unavailable. */
+const FALLBACK_MS = 1000;
 
 interface Waiter {
   resolve(connection: Connection): void;
@@ -28,6 +33,8 @@ export class Balancer {
   readonly #settings: ConnectionSettings;
   #connections: Connection[] = [];
   readonly #waiters = new Set<Waiter>();
+  readonly #avoidedUntilMs = new WeakMap<Connection, number>();
+  #fallbackUntilMs = Number.NEGATIVE_INFINITY;
   #parseFailure = "";
   #next = 0;
   #closed = false;
@@ -112,20 +119,42 @@ export class Balancer {
     return this.#parseFailure;
   }
 
-  /** Takes a server that may hang only if there is no other. */
+  noteTimeout(connection: Connection): void {
+    this.#avoidedUntilMs.set(connection, this.#settings.clock.monotonicMs() + AVOID_MS);
+  }
+
+  /** Called when a member could not serve a call, in which case those that are avoided may be the better ones. */
+  noteUnavailable(connection: Connection): void {
+    if (this.#isAvoided(connection)) return;
+    this.#fallbackUntilMs = this.#settings.clock.monotonicMs() + FALLBACK_MS;
+  }
+
+  #isAvoided(connection: Connection): boolean {
+    const untilMs = this.#avoidedUntilMs.get(connection);
+    return untilMs !== undefined && this.#settings.clock.monotonicMs() < untilMs;
+  }
+
+  /** Returns 0 for a preferred member, 1 for one that has timed out, and 2 for one that may hang altogether. */
+  #rank(connection: Connection): number {
+    if (connection.isDoubted) return 2;
+    if (!this.#isAvoided(connection)) return 0;
+    return this.#settings.clock.monotonicMs() < this.#fallbackUntilMs ? 0 : 1;
+  }
+
+  /** Returns the next of the connections that have the lowest rank. */
   #nextReady(): Connection | null {
     const count = this.#connections.length;
     let chosen: number | null = null;
-    for (let i = 0; i < count; i++) {
+    let chosenRank = Number.POSITIVE_INFINITY;
+    for (let i = 0; i < count && chosenRank > 0; i++) {
       const place = (this.#next + i) % count;
       const connection = this.#connections[place]!;
       connection.refresh();
       if (connection.state !== "ready") continue;
-      chosen ??= place;
-      if (!connection.isDoubted) {
-        chosen = place;
-        break;
-      }
+      const rank = this.#rank(connection);
+      if (rank >= chosenRank) continue;
+      chosen = place;
+      chosenRank = rank;
     }
     if (chosen === null) return null;
     this.#next = (chosen + 1) % count;

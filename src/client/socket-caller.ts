@@ -3,6 +3,7 @@ import {
   EtcdError,
   errContextCanceled,
   errContextDeadlineExceeded,
+  errTimeout,
   GrpcCode,
   IDEMPOTENCY_KEY,
   ProtoError,
@@ -17,7 +18,7 @@ import {
   type StreamListener,
   UnsentError,
 } from "./caller.ts";
-import { ClusterCaller, type Deadline } from "./cluster-caller.ts";
+import { ClusterCaller, type Deadline, REFUSALS } from "./cluster-caller.ts";
 import type { Connection } from "./connection.ts";
 import { OversizedMessageError } from "./frame-reader.ts";
 import { type CallListener, GrpcCall } from "./grpc-call.ts";
@@ -112,6 +113,7 @@ export class SocketCaller extends ClusterCaller<ClientMethod, Uint8Array, Uint8A
       onClose: (error) => {
         timer?.cancel();
         options.signal?.removeEventListener("abort", abort);
+        if (error !== null) this.#noteError(connection, error, deadline);
         listener.onClose(error === null ? null : this.finalError(error, deadline));
       },
     });
@@ -126,7 +128,10 @@ export class SocketCaller extends ClusterCaller<ClientMethod, Uint8Array, Uint8A
       cancel: () => call.cancel(),
       pause: () => call.pause(),
       resume: () => call.resume(),
-      doubt: () => call.doubt(),
+      doubt: () => {
+        this.#balancer.noteTimeout(connection);
+        call.doubt();
+      },
     };
   }
 
@@ -156,8 +161,21 @@ export class SocketCaller extends ClusterCaller<ClientMethod, Uint8Array, Uint8A
       if (!(error instanceof EtcdError)) throw error;
       outcome = new UnsentError(error.code, error.message);
     }
-    if (outcome instanceof EtcdError) this.#sayFailure(method, attempt, outcome, connection);
+    if (!(outcome instanceof EtcdError)) return outcome;
+    if (connection !== null) this.#noteError(connection, outcome, deadline);
+    this.#sayFailure(method, attempt, outcome, connection);
     return outcome;
+  }
+
+  #noteError(connection: Connection, { code, message }: EtcdError, { signal }: Deadline): void {
+    const isTimeout =
+      code === GrpcCode.DeadlineExceeded ||
+      message === errTimeout.message ||
+      signal?.reason?.name === "TimeoutError";
+    if (isTimeout) this.#balancer.noteTimeout(connection);
+    else if (code === GrpcCode.Unavailable || REFUSALS.includes(message)) {
+      this.#balancer.noteUnavailable(connection);
+    }
   }
 
   /** Requests the member's status first if that may show that it echoes keys. */

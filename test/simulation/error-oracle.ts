@@ -74,6 +74,7 @@ function isJustified(
     case errNotSupportedForLearner:
       return !member.node.raft.configuration.voters.includes(member.memberId);
     case errNoLeader:
+      if (member.parts.applyStall.cause !== null) return true;
       // A deadline needs the clock of another voter.
       return member.node.leader() === 0n || (hasDeadline(request) && lacksClock(member));
     case errUserEmpty:

@@ -12,7 +12,7 @@ import { hexId } from "../../base/hex-id.ts";
 import type { Clock, Logger, Timer } from "../../io/index.ts";
 import type { PeerTransport } from "../../peer/index.ts";
 import type { Membership } from "../../state/cluster/index.ts";
-import type { EntryChain } from "../../state/machine/index.ts";
+import { EntryChain } from "../../state/machine/index.ts";
 import type { PeerRequests } from "../requests/peer-requests.ts";
 import type { DivergenceRecords } from "./divergence-records.ts";
 
@@ -41,6 +41,7 @@ export class DivergenceWatch {
   rejection: EtcdError | null = null;
   readonly #listeners: ((error: EtcdError) => void)[] = [];
   readonly #parts: DivergenceWatchParts;
+  readonly #appliedIndexes = new Map<bigint, number>();
   #timer: Timer | null = null;
   #isStopped = false;
 
@@ -72,6 +73,11 @@ export class DivergenceWatch {
     return this.records.indexes.has(peer);
   }
 
+  /** Returns the applied index in the peer's latest summary, or 0. */
+  appliedIndexOf(peer: bigint): number {
+    return this.#appliedIndexes.get(peer) ?? 0;
+  }
+
   sendSummary(peer: bigint): void {
     const { chain, transport } = this.#parts;
     transport.request(peer, CHAIN_REQUEST, chain.summary(), INTERVAL_MS, () => {});
@@ -100,7 +106,9 @@ export class DivergenceWatch {
 
   #compare(peer: bigint, summary: Uint8Array): void {
     const { chain, records, membership } = this.#parts;
-    const comparison = membership.member(peer) === undefined ? null : chain.compare(summary);
+    if (membership.member(peer) === undefined) return;
+    this.#appliedIndexes.set(peer, EntryChain.appliedIndexOf(summary));
+    const comparison = chain.compare(summary);
     if (comparison === null) return;
     const { verdict, index } = comparison;
     const divergedIndex = records.indexes.get(peer);

@@ -6,6 +6,7 @@ import {
   type CallContext,
   EtcdError,
   errContextCanceled,
+  errNoLeader,
   errPermissionDenied,
   errStopped,
   RelayedError,
@@ -25,8 +26,10 @@ import {
   takePlace,
 } from "../../client/index.ts";
 import type { Clock } from "../../io/index.ts";
+import type { ApplyStall } from "../replication/apply-stall.ts";
 
 export interface RecipeParts {
+  readonly stall: Pick<ApplyStall, "cause">;
   readonly services: Services;
   readonly clock: Clock;
   readonly access: { userName(context: CallContext): string };
@@ -54,7 +57,7 @@ const LEAVE_UNITS = 100;
  * call. It is sent after the work has cleaned up, so that the cleanup cannot remove the key of the client's retry.
  */
 export function serveRecipe(
-  { services, clock }: RecipeParts,
+  { services, clock, stall }: RecipeParts,
   call: ServedCall,
   work: (client: EtcdClient, signal: AbortSignal) => Promise<void>,
 ): void {
@@ -63,7 +66,7 @@ export function serveRecipe(
   call.onAbort(() => {
     isClientGone = true;
     budget.spend(LEAVE_UNITS);
-    left.abort();
+    left.abort(stall.cause === null ? undefined : errNoLeader);
   });
   const { shutdownHooks } = call.context;
   const shutDown = (): void => left.abort();
@@ -83,6 +86,7 @@ export function serveRecipe(
  * Serves a call that joins a line and then runs `wait`, which outlasts the caller's token. If the call fails, it leaves
  * the line. But calls with the same lease share one key, and the client's retry through another member may already have
  * succeeded. An interrupted call therefore never removes a key that is first, just as if its response had been lost.
+ * A stalled member cannot finish its cleanup before the retry, so it leaves the client's place in the line.
  */
 export function serveInLine(
   parts: RecipeParts,
@@ -106,7 +110,7 @@ export function serveInLine(
       );
       if (named === 0n) {
         await discardLease(cleanup, lease, lessor.keysOf(lease), placeKey(prefix, lease));
-      } else if (place !== undefined) {
+      } else if (place !== undefined && signal.reason !== errNoLeader) {
         // A canceled watch reports the error only as text.
         if ((error as Error).message.includes(errPermissionDenied.message)) {
           // A key that existed before may belong to another user.

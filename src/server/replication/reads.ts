@@ -228,6 +228,14 @@ export class Reads {
     return waiters.length > 0 && isDelayed?.(clock.monotonicMs() - untilMs + timeoutMs) === true;
   }
 
+  /** Fails the reads that are waiting for the state machine. Confirmations of the leader continue. */
+  failWaiting(error: EtcdError): void {
+    this.#tell(
+      this.#batches.flatMap(({ waiters }) => waiters.splice(0)),
+      error,
+    );
+  }
+
   stop(): void {
     this.#stopped = true;
     this.#timer?.cancel();

@@ -36,6 +36,7 @@ function open(access = OPEN_ACCESS) {
   };
   const gate = new CallGate({
     serving: { check: () => null },
+    stall: { cause: null },
     corruption,
     clock,
     node,

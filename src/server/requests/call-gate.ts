@@ -1,7 +1,8 @@
 /**
  * Checks every call before its service sees it, like etcd's interceptors. A learner serves only its
  * status, serializable ranges and snapshots. A unary call with the metadata `hasleader` fails at once
- * while no leader is known. Such a stream, whether open or new, fails only after three election timeouts without one.
+ * while no leader is known. Such a stream, whether open or new, fails only after three election timeouts without one,
+ * or when this member cannot keep up with the others.
  * METHOD_RULES lists the permission that each method requires. Edges use the guarded services, the
  * member itself the unguarded ones.
  */
@@ -31,6 +32,7 @@ import {
   type StreamNeed,
   WITHIN,
 } from "../methods/method-rules.ts";
+import type { ApplyStall } from "../replication/apply-stall.ts";
 import type { NodeView } from "../replication/node-view.ts";
 import { GuardedCall } from "./guarded-call.ts";
 import { GuardedStream } from "./guarded-stream.ts";
@@ -52,6 +54,7 @@ export interface CallGateParts {
   readonly clientRequests: Labelled<Counter>;
   readonly corruption: { errorOf(error: unknown): EtcdError };
   readonly serving: Pick<ServingState, "check">;
+  readonly stall: Pick<ApplyStall, "cause">;
 }
 
 /** Methods that clients and monitors keep calling without any user, even on an instance that nobody needs. */
@@ -64,6 +67,8 @@ const BACKGROUND_METHODS: ReadonlySet<MethodName> = new Set([
   "HashKV",
   "KeyHistory",
 ]);
+/** Methods that wait for other clients' writes, which a stalled member would never see. */
+const WAITING_METHODS: readonly MethodName[] = ["Lock", "Campaign", "Observe"];
 
 /**
  * Election timeouts without a leader until a stream is ended. Calls fail at once, but reopening a
@@ -89,6 +94,8 @@ export class CallGate {
   readonly #streams = new Set<GuardedStream>();
   /** All streams, and the running calls of BACKGROUND_METHODS. */
   readonly #longCalls = new Set<GuardedStream | GuardedCall>();
+  /** The running calls of WAITING_METHODS. */
+  readonly #waiters = new Set<GuardedStream | GuardedCall>();
   /** One counter for each client version, so that counting a call costs one look-up. */
   readonly #unaryCounters = new Map<string, Counter>();
   readonly #streamCounters = new Map<string, Counter>();
@@ -113,16 +120,21 @@ export class CallGate {
     const counters = serverStream ? this.#streamCounters : this.#unaryCounters;
     const { corruption } = this.#parts;
     const isBackground = BACKGROUND_METHODS.has(name);
+    const isWaiter = WAITING_METHODS.includes(name);
     const isDemand = !IDLE_METHODS.includes(name);
     const serve = (requests: object, given: Call): void => {
-      const refused = this.#refuse(given.context, name, rule, requests, serverStream);
+      const refused =
+        this.#stallError(given.context, name, requests, serverStream) ??
+        this.#refuse(given.context, name, rule, requests, serverStream);
       if (refused !== null) {
         given.fail(refused);
         return;
       }
       let call = given;
-      if (serverStream) call = this.#guarded(given as StreamCall<never>, need as StreamNeed);
-      else if (isBackground) call = this.#guardedCall(given as UnaryCall<never>);
+      if (serverStream)
+        call = this.#guarded(given as StreamCall<never>, need as StreamNeed, isWaiter);
+      else if (isBackground) call = this.#guardedCall(given as UnaryCall<never>, this.#longCalls);
+      else if (isWaiter) call = this.#guardedCall(given as UnaryCall<never>, this.#waiters);
       try {
         handler(requests as never, call as never);
       } catch (error) {
@@ -133,7 +145,10 @@ export class CallGate {
       this.#count(type, counters, call.context);
       if (isDemand) this.#hasDemand = true;
       else if (name === "Watch") this.#hasWatchDemand = true;
-      if (this.#isDecided(need, call.context)) serve(requests, call);
+      const isDecided =
+        this.#isDecided(need, call.context) ||
+        this.#stallError(call.context, name, requests, serverStream) !== null;
+      if (isDecided) serve(requests, call);
       else this.#serveLater(requests, call, serve);
     };
   }
@@ -165,9 +180,27 @@ export class CallGate {
     for (const call of [...this.#longCalls]) call.refuse(error);
   }
 
+  /** Ends the calls that would stay silent on a stalled member, so that their clients move to another one. */
+  releaseWaitingClients(): void {
+    for (const call of [...this.#streams, ...this.#waiters]) call.refuse(errNoLeader);
+  }
+
   stop(): void {
     this.#timer?.cancel();
     this.#timer = null;
+  }
+
+  /** Precedes the check of the caller's token, which may be newer than the state of a stalled member. */
+  #stallError(
+    context: CallContext,
+    name: MethodName,
+    request: { readonly serializable?: boolean },
+    isStream: boolean,
+  ): EtcdError | null {
+    const { stall, serving } = this.#parts;
+    if (stall.cause === null) return null;
+    const needsLeader = isStream && context.requireLeader && !request.serializable;
+    return serving.check(name, request) ?? (needsLeader ? errNoLeader : null);
   }
 
   #refuse(
@@ -243,24 +276,33 @@ export class CallGate {
   }
 
   /** Wraps a stream that the gate may have to end later. */
-  #guarded<Response>(call: StreamCall<Response>, need: StreamNeed): StreamCall<Response> {
+  #guarded<Response>(
+    call: StreamCall<Response>,
+    need: StreamNeed,
+    isWaiter: boolean,
+  ): StreamCall<Response> {
     const { access } = this.#parts;
     const standing = need === WITHIN ? null : access.standing(call.context, need);
     if (call.aborted) return call;
     const onOver = (): void => {
       this.#streams.delete(stream);
       this.#longCalls.delete(stream);
+      this.#waiters.delete(stream);
     };
     const stream: GuardedStream = new GuardedStream(call, onOver, standing);
     this.#longCalls.add(stream);
+    if (isWaiter) this.#waiters.add(stream);
     if (call.context.requireLeader) this.#streams.add(stream);
     return stream;
   }
 
-  #guardedCall(call: UnaryCall<never>): UnaryCall<never> {
+  #guardedCall(
+    call: UnaryCall<never>,
+    running: Set<GuardedStream | GuardedCall>,
+  ): UnaryCall<never> {
     if (call.aborted) return call;
-    const guarded: GuardedCall = new GuardedCall(call, () => this.#longCalls.delete(guarded));
-    this.#longCalls.add(guarded);
+    const guarded: GuardedCall = new GuardedCall(call, () => running.delete(guarded));
+    running.add(guarded);
     return guarded;
   }
 

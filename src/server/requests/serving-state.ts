@@ -3,9 +3,18 @@
  * rejects everything else, so a new method is never served by mistake. A member can be in several states at once,
  * and then serves only what all of them allow.
  */
-import { EtcdError, errNoLeader, GrpcCode, type MethodName } from "../../api/index.ts";
+import {
+  EtcdError,
+  errNoLeader,
+  GrpcCode,
+  type MemberListRequest,
+  type MethodName,
+  type TxnRequest,
+} from "../../api/index.ts";
 import type { Store } from "../../mvcc/index.ts";
 import type { Membership } from "../../state/cluster/index.ts";
+import { isSerializableTxn } from "../../state/machine/index.ts";
+import type { ApplyStall } from "../replication/apply-stall.ts";
 import type { Fence } from "../replication/fence.ts";
 
 /** An RPC, a step of a live restore, or a health probe. */
@@ -15,6 +24,7 @@ export interface ServingStateParts {
   readonly fence: Pick<Fence, "rejection" | "writeRejection" | "servesOnlyStatus">;
   readonly corruption: { readonly rejection: EtcdError | null; readonly servesReads: boolean };
   readonly divergence: { readonly rejection: EtcdError | null };
+  readonly stall: Pick<ApplyStall, "cause">;
   readonly awaitsRestore: () => boolean;
 }
 
@@ -67,6 +77,22 @@ const ADMINISTRATION: readonly Operation[] = [
   "RoleDelete",
   "RoleGrantPermission",
   "RoleRevokePermission",
+];
+
+/** Operations that do not wait for this member to apply anything, or that may be needed to repair it. */
+const WHILE_STALLED: readonly Operation[] = [
+  "Liveness",
+  "Status",
+  "Alarm",
+  "Hash",
+  "HashKV",
+  "Snapshot",
+  "Defragment",
+  "MoveLeader",
+  "Restore",
+  "Watch",
+  "LeaseKeepAlive",
+  "LeaseLeases",
 ];
 
 /** The first state that rejects a request determines the error. */
@@ -128,6 +154,19 @@ export class ServingState {
       if (error === null || state.allows.includes(operation)) continue;
       if (!request?.serializable || !state.allowsIfSerializable?.includes(operation)) return error;
     }
-    return null;
+    return this.#parts.stall.cause === null || isServedWhileStalled(operation, request)
+      ? null
+      : errNoLeader;
   }
+}
+
+function isServedWhileStalled(
+  operation: Operation,
+  request?: { readonly serializable?: boolean },
+): boolean {
+  if (WHILE_STALLED.includes(operation)) return true;
+  if (request === undefined) return false;
+  if (operation === "Txn") return isSerializableTxn(request as TxnRequest);
+  if (operation === "MemberList") return !(request as MemberListRequest).linearizable;
+  return KEY_READS.includes(operation) && request.serializable === true;
 }

@@ -49,6 +49,8 @@ export interface SnapshotReceiverParts {
 }
 
 export class SnapshotReceiver {
+  /** Index of the latest snapshot that this member was offered and needed, or 0. */
+  offeredIndex = 0;
   readonly #parts: SnapshotReceiverParts;
   #current: Arriving | null = null;
   #stopped = false;
@@ -66,6 +68,7 @@ export class SnapshotReceiver {
       clock.soon(() => deliver(transfer.message));
       return null;
     }
+    this.offeredIndex = index;
     const current = this.#current;
     if (current?.isTransfer(transfer)) return current.resume();
     if (current !== null && !current.yieldsTo(transfer)) return null;

@@ -21,6 +21,7 @@ export function buildGate(
 
   const gate = new CallGate({
     serving,
+    stall: core.applyStall,
     corruption: core.corruption,
     node,
     clock,
@@ -33,6 +34,7 @@ export function buildGate(
     followsEtcd,
   });
   parts.add(gate);
+  core.applyStall.onStall(() => gate.releaseWaitingClients());
   core.corruption.onCorruption((error) => gate.failLongCalls(error));
   core.divergence.onRejection((error) => gate.failLongCalls(error));
   const auditLog =

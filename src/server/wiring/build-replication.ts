@@ -1,6 +1,8 @@
 /** Builds the loop that drives Raft, which sends, writes and applies entries, and the components that observe it. */
 
+import { errNoLeader } from "../../api/index.ts";
 import { ApplyObserver } from "../replication/apply-observer.ts";
+import { ApplyStall } from "../replication/apply-stall.ts";
 import { warnOfLateHeartbeat } from "../replication/delay-warnings.ts";
 import { DiskWatch } from "../replication/disk-watch.ts";
 import { EntryApplier } from "../replication/entry-applier.ts";
@@ -72,6 +74,17 @@ export function buildReplication(
     freeDiskBytes: () => freeSpace.leastBytes(),
     commit: (done) => committer.commit(done),
   });
+  const applyStall = new ApplyStall({
+    logger,
+    electionTimeoutTicks: electionTimeoutMs / options.heartbeatIntervalMs,
+    voters: () => node.raft.configuration.voters,
+    appliedIndex: () => node.appliedIndex(),
+    peerAppliedIndex: (peer) => built.divergence.appliedIndexOf(peer),
+    offeredSnapshotIndex: () => built.snapshotReceiver.offeredIndex,
+    isWaitingForDisk: () => loop.diskStalledMs() > 0 || !committer.hasRoom() || backlog.isFull,
+    isRestoring: () => restoreApplier.isWaiting,
+  });
+  applyStall.onStall(() => reads.failWaiting(errNoLeader));
   const loop: RaftLoop = new RaftLoop({
     clock,
     background,
@@ -106,17 +119,21 @@ export function buildReplication(
     onTick: () => {
       diskWatch.note(loop.diskStalledMs());
       leaderWatch.note();
+      applyStall.tick();
     },
     onApplied: () => {
       memory.note();
       orphans.onApplied();
       events.applied();
     },
-    onPaused: () => committer.spillIfNeeded(),
+    onPaused: () => {
+      applyStall.noteProgress();
+      committer.spillIfNeeded();
+    },
     sendSnapshot: (message) => snapshotSender.send(message),
     installSnapshot: events.snapshotReceived,
   });
   parts.add(loop);
 
-  return { backlog, diskWatch, applyObserver, times, slowCalls, applier, loop };
+  return { applyStall, backlog, diskWatch, applyObserver, times, slowCalls, applier, loop };
 }

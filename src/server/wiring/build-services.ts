@@ -36,6 +36,7 @@ export function buildServices(
     fence: core.fence,
     corruption: core.corruption,
     divergence: core.divergence,
+    stall: core.applyStall,
     awaitsRestore,
   });
   const spaceParts = buildSpace(options, core, upkeep, serving, parts);
@@ -56,6 +57,7 @@ export function buildServices(
   const { gate, auditLog, audit } = buildGate(options, core, serving, isLearner, parts);
 
   const recipeParts = {
+    stall: core.applyStall,
     access,
     lessor,
     clock,

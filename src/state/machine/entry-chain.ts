@@ -77,6 +77,11 @@ export class EntryChain {
     return new Uint8Array(numbers.buffer);
   }
 
+  /** Returns the applied index of the member that sent a summary, or 0 if it is malformed. */
+  static appliedIndexOf(summary: Uint8Array): number {
+    return parseSummary(summary)?.index ?? 0;
+  }
+
   /** Returns null if the summary is malformed, or if the two chains have no mark in common. */
   compare(summary: Uint8Array): ChainComparison | null {
     const parsed = parseSummary(summary);

@@ -1,0 +1,46 @@
+import { expect, test } from "bun:test";
+import { RecordingLogger } from "../../io/testing/recording-logger.ts";
+import { ApplyStall } from "./apply-stall.ts";
+
+/** Runs member 1 of three, whose disk hangs unless `change` says otherwise. Returns when and why it stalls. */
+function firstStall(change) {
+  const facts = { applied: 0, peers: { 2: 9, 3: 9 }, snapshot: 0, disk: true, restore: false };
+  const stall = new ApplyStall({
+    logger: new RecordingLogger(),
+    electionTimeoutTicks: 10,
+    voters: () => [1n, 2n, 3n],
+    appliedIndex: () => facts.applied,
+    peerAppliedIndex: (peer) => facts.peers[peer] ?? 0,
+    offeredSnapshotIndex: () => facts.snapshot,
+    isWaitingForDisk: () => facts.disk,
+    isRestoring: () => facts.restore,
+  });
+  for (let tick = 1; tick <= 200; tick++) {
+    Object.assign(facts, change(tick, stall));
+    stall.tick();
+    if (stall.cause !== null) return [tick, stall.cause];
+  }
+  return null;
+}
+
+test("a hung disk or a pending snapshot stalls a member after three election timeouts", () => {
+  expect(firstStall(() => ({}))).toEqual([30, "disk"]);
+  expect(firstStall(() => ({ disk: false, snapshot: 9 }))).toEqual([30, "snapshot"]);
+});
+
+test.each([
+  ["its link is slow", () => ({ disk: false })],
+  ["it applies slowly", (tick) => ({ applied: Math.floor(tick / 29) })],
+  ["it applies a long entry", (_tick, stall) => stall.noteProgress()],
+  ["it loads a restore", () => ({ restore: true })],
+  ["only a minority is ahead", () => ({ peers: { 2: 9, 3: 0 } })],
+  [
+    "the others' disks are as slow, but finish a little earlier",
+    (tick) => {
+      const index = Math.floor((tick + 10) / 50);
+      return { applied: Math.floor(tick / 50), peers: { 2: index, 3: index } };
+    },
+  ],
+])("a member is not stalled if %s", (_name, change) => {
+  expect(firstStall(change)).toBeNull();
+});

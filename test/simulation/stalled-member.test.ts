@@ -1,0 +1,107 @@
+// A member that cannot apply entries sends its clients to the members that can.
+import { expect, test } from "bun:test";
+import { errNoLeader } from "../../src/api/index.ts";
+import { utf8 } from "../../src/base/bytes.ts";
+import { TestStream } from "../../src/server/testing/test-call.ts";
+import { CLIENT_CONTEXT, ClientCall } from "./client-call.ts";
+import { QuietCluster } from "./quiet-cluster.ts";
+import { sendRequest } from "./wire.ts";
+
+const key = utf8("k");
+const name = utf8("lock");
+const NO_REQUESTS = { onMessage() {}, onEnd() {}, pause() {}, resume() {} };
+
+function started() {
+  const quiet = new QuietCluster(3, { electionTimeoutMs: 1000, heartbeatIntervalMs: 100 });
+  quiet.start();
+  const leader = quiet.cluster.leader();
+  const follower = quiet.cluster.members.find((each) => each !== leader);
+  /** Locks and elections use promises, which run only between the steps of the simulation. */
+  const rest = async (ms) => {
+    for (let left = ms; left > 0; left -= 20) {
+      quiet.rest(20);
+      await new Promise(setImmediate);
+    }
+  };
+  const send = async (member, method, fields, context) => {
+    const outcome = {};
+    const call = new ClientCall(
+      (response, error) => Object.assign(outcome, { response, error }),
+      context,
+    );
+    member.process.input(0, () => sendRequest(member.services, method, fields, call));
+    await rest(200);
+    return outcome;
+  };
+  const watch = (member, requireLeader) => {
+    const stream = new TestStream(Infinity, requireLeader);
+    member.process.input(0, () => member.services.watch.watch(NO_REQUESTS, stream));
+    return stream;
+  };
+  return { quiet, leader, follower, rest, send, watch };
+}
+
+test("a follower with a hung disk serves only what needs no leader, until the disk recovers", async () => {
+  const { leader, follower, rest, send, watch } = started();
+  const [strict, plain] = [watch(follower, true), watch(follower, false)];
+  follower.disk.stall(10_000);
+  await send(leader, "Put", { key });
+  const read = await send(follower, "Range", { key });
+  await rest(2400);
+  expect([strict.error, read.error]).toEqual([null, undefined]);
+  await rest(600);
+  expect([strict.error, read.error, plain.error]).toEqual([errNoLeader, errNoLeader, null]);
+
+  const late = watch(follower, true);
+  const serializable = { key, serializable: true };
+  for (const [method, fields, error] of [
+    ["Range", { key }, errNoLeader],
+    ["Put", { key }, errNoLeader],
+    ["Txn", { success: [{ request_put: { key } }] }, errNoLeader],
+    ["MemberList", { linearizable: true }, errNoLeader],
+    ["Range", serializable, null],
+    ["Txn", { success: [{ request_range: serializable }] }, null],
+    ["MemberList", {}, null],
+    ["Status", {}, null],
+  ]) {
+    const outcome = await send(follower, method, fields, {
+      ...CLIENT_CONTEXT,
+      requireLeader: true,
+    });
+    expect([method, outcome.error]).toEqual([method, error]);
+  }
+  expect(late.error).toBe(errNoLeader);
+  expect(follower.member.parts.gate.refuse(CLIENT_CONTEXT, "Liveness")).toBeNull();
+
+  await rest(6000);
+  expect((await send(follower, "Range", { key })).response.kvs[0].version).toBe(1);
+});
+
+test("lock waiters and observers are released, and a waiter keeps its place for its retry", async () => {
+  const { leader, follower, rest, send } = started();
+  for (const ID of [1n, 2n, 3n]) await send(leader, "LeaseGrant", { ID, TTL: 60 });
+  const holder = await send(leader, "Lock", { name, lease: 1n });
+  const waiter = await send(follower, "Lock", { name, lease: 2n });
+  const observer = new TestStream(Infinity);
+  follower.process.input(0, () => sendRequest(follower.services, "Observe", { name }, observer));
+  const candidate = await send(follower, "Campaign", { name, lease: 3n });
+  follower.disk.stall(5000);
+  await send(leader, "Put", { key });
+  await rest(3500);
+  for (const { error } of [waiter, candidate, observer]) expect(error).toBe(errNoLeader);
+
+  const second = await send(leader, "Campaign", { name, lease: 3n });
+  const first = await send(leader, "Lock", { name, lease: 2n });
+  await rest(2000);
+  await send(leader, "Unlock", { key: holder.response.key });
+  expect([first.error, second.error]).toEqual([null, undefined]);
+});
+
+test("followers keep their clients if both of their disks hang", async () => {
+  const { quiet, leader, follower, rest, send, watch } = started();
+  const stream = watch(follower, true);
+  for (const each of quiet.cluster.members) if (each !== leader) each.disk.stall(10_000);
+  await send(leader, "Put", { key });
+  await rest(8000);
+  expect(stream.error).toBeNull();
+});
