@@ -12,6 +12,7 @@ import { FrameReader } from "../wire/frame-reader.ts";
 import { hasHeaderChecks } from "../wire/hello.ts";
 import { writeMessage } from "../wire/message-codec.ts";
 import type { AgreedSocket, PeerSocket } from "./peer-socket.ts";
+import { RoundTrips } from "./round-trips.ts";
 import { SendQueue, type SendQueueLimits } from "./send-queue.ts";
 
 export interface ConnectionOwner {
@@ -19,7 +20,7 @@ export interface ConnectionOwner {
   onFrame(kind: number, body: Uint8Array): string | null;
   onChunkEnd(): void;
   /** The other member answered the ping that was sent at `sentMs`. */
-  onPong(sentMs: number): void;
+  onPong(sentMs: number, connection: PeerConnection): void;
   /** Called once when the connection has ended, except by `close`. */
   onClosed(reason: string): void;
   /** The queue is empty: the socket has everything. */
@@ -53,6 +54,8 @@ export class PeerConnection {
   #isBlocked = false;
   #isOpen = true;
   #reason = "connection closed by the other member";
+  /** Filled by an owner that measures them. */
+  readonly roundTrips = new RoundTrips();
   sentBytes = 0;
   receivedBytes = 0;
   /** The number of checks since something was received. See `isSilentFor`. */
@@ -191,7 +194,8 @@ export class PeerConnection {
     if (kind !== FRAME_PING && kind !== FRAME_PONG) return this.#owner.onFrame(kind, body);
     if (body.length !== 8) return "malformed ping frame";
     if (kind === FRAME_PING) this.offerFrame(frameOf(FRAME_PONG, body), true);
-    else this.#owner.onPong(new DataView(body.buffer, body.byteOffset, 8).getFloat64(0, true));
+    else
+      this.#owner.onPong(new DataView(body.buffer, body.byteOffset, 8).getFloat64(0, true), this);
     return null;
   }
 

@@ -29,6 +29,14 @@ export interface PeerStatistics {
   readonly advertisedUrls: readonly string[];
   readonly activeSinceMs: number;
   readonly roundTripMs: number;
+  /** The recent median of each lane, and the minimum since the member connected. Each is NaN while it is unknown. */
+  readonly roundTrips: {
+    readonly urgentMs: number;
+    readonly bulkMs: number;
+    readonly minimumMs: number;
+  };
+  /** How often the established connections broke in the last minute, and the latest reason. */
+  readonly recentFailures: { readonly count: number; readonly reason: string };
   readonly queuedMessages: number;
   readonly queuedBytes: number;
   readonly counters: Readonly<PeerCounters>;

@@ -97,3 +97,18 @@ test("each connection delivers the request that is made at its start before any 
   });
   expect(b.arrivals).toEqual(["summary", "heartbeat", "summary", "heartbeat"]);
 });
+
+test("the statistics show a saturated bulk lane before its pings return, and recent failures", async () => {
+  const { network, a } = await slowPair();
+  const statistics = () => a.transport.statistics()[0];
+  a.transport.send([append]);
+  await network.pass(6000);
+  const { urgentMs, bulkMs, minimumMs } = statistics().roundTrips;
+  expect(urgentMs).toBeWithin(minimumMs, 10);
+  expect(bulkMs).toBeGreaterThan(1000);
+  network.breakConnections();
+  await network.pass(59_000);
+  expect(statistics().recentFailures.count).toBe(1);
+  await network.pass(2000);
+  expect(statistics().recentFailures.count).toBe(0);
+});

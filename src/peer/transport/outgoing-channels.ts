@@ -25,7 +25,8 @@ const PATIENT_CHECKS = 6;
 export interface OutgoingChannelsOwner extends ConnectionOwner {
   readonly member: bigint;
   readonly counters: PeerCounters;
-  logDialFailure(reason: string): void;
+  /** Receives the reason why a dial failed, or null if it succeeded. */
+  noteDial(error: string | null): void;
 }
 
 export class OutgoingChannels {
@@ -71,9 +72,8 @@ export class OutgoingChannels {
     if (silent) {
       silent.fail("the member does not respond");
     } else if (silentChecksMax < PATIENT_CHECKS || ++this.#checks % CHECKS_PER_PING === 0) {
-      this.connectionFor("urgent").ping(nowMs);
-      // The time that a ping waits behind bulk data is not part of the round trip.
-      if (this.#urgent !== null) this.#main.ping();
+      ping(this.#main, nowMs);
+      if (this.#urgent !== null) ping(this.#urgent, nowMs);
     }
   }
 
@@ -92,9 +92,10 @@ export class OutgoingChannels {
     this.#dialing = new ChannelRace(this.#services, target, (outcome) => {
       this.#dialing = null;
       if (outcome instanceof ChannelFailure) {
-        this.#owner.logDialFailure(`connection for urgent messages: ${outcome.reason}`);
+        this.#owner.noteDial(`connection for urgent messages: ${outcome.reason}`);
         return;
       }
+      this.#owner.noteDial(null);
       this.#urgent = new PeerConnection(this.#services.connections, outcome, this.#owner);
       this.#begin(this.#urgent, outcome.head);
     });
@@ -102,7 +103,7 @@ export class OutgoingChannels {
 
   #begin(connection: PeerConnection, head: Uint8Array): void {
     this.#services.noteConnected(this.#owner.member);
-    connection.ping(this.#services.options.clock.monotonicMs());
+    ping(connection, this.#services.options.clock.monotonicMs());
     connection.receive(head);
   }
 
@@ -113,4 +114,9 @@ export class OutgoingChannels {
     counters.receivedBytes += bytes.received - this.#countedBytes.received;
     this.#countedBytes = bytes;
   }
+}
+
+function ping(connection: PeerConnection, nowMs: number): void {
+  connection.roundTrips.notePing(nowMs);
+  connection.ping(nowMs);
 }

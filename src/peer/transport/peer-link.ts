@@ -15,7 +15,8 @@ import {
   readAnswer,
   requestFrame,
 } from "../connection/outstanding-requests.ts";
-import { PeerCounters } from "../connection/peer-counters.ts";
+import type { PeerConnection } from "../connection/peer-connection.ts";
+import { PeerCounters, type PeerStatistics } from "../connection/peer-counters.ts";
 import type { PeerServices } from "../connection/peer-services.ts";
 import { backoffMsMaxAfter } from "../connection/peer-services.ts";
 import type { Lane, PeerAnswer } from "../port.ts";
@@ -28,6 +29,7 @@ import { OutgoingChannels, type OutgoingChannelsOwner } from "./outgoing-channel
 
 /** Most different reasons that are logged until the member is connected again. */
 const LOGGED_REASONS_MAX = 8;
+const RECENT_FAILURE_MS = 60_000;
 
 export class PeerLink implements OutgoingChannelsOwner {
   readonly member: bigint;
@@ -52,6 +54,7 @@ export class PeerLink implements OutgoingChannelsOwner {
   /** Begins when a connection to or from the member is lost, and ends when this link reconnects. */
   #outage: Outage | null = null;
   #dialedMs = Number.NEGATIVE_INFINITY;
+  #failures: { readonly atMs: number; readonly reason: string }[] = [];
   #isEnded = false;
   #activeSinceMs = Number.NaN;
   #roundTripMs = Number.NaN;
@@ -97,6 +100,27 @@ export class PeerLink implements OutgoingChannelsOwner {
 
   get roundTripMs(): number {
     return this.#roundTripMs;
+  }
+
+  get roundTrips(): PeerStatistics["roundTrips"] {
+    const nowMs = this.#services.options.clock.monotonicMs();
+    const urgent = this.#channels?.connectionFor("urgent").roundTrips;
+    const bulk = this.#channels?.connectionFor("bulk").roundTrips;
+    return {
+      urgentMs: urgent?.medianMs(nowMs) ?? Number.NaN,
+      bulkMs: bulk?.medianMs(nowMs) ?? Number.NaN,
+      minimumMs: urgent?.minimumMs ?? Number.NaN,
+    };
+  }
+
+  get recentFailures(): PeerStatistics["recentFailures"] {
+    this.#forgetOldFailures();
+    return { count: this.#failures.length, reason: this.#failures.at(-1)?.reason ?? "" };
+  }
+
+  #forgetOldFailures(): void {
+    const sinceMs = this.#services.options.clock.monotonicMs() - RECENT_FAILURE_MS;
+    this.#failures = this.#failures.filter(({ atMs }) => atMs > sinceMs);
   }
 
   get queuedMessages(): number {
@@ -207,9 +231,12 @@ export class PeerLink implements OutgoingChannelsOwner {
 
   onChunkEnd(): void {}
 
-  onPong(sentMs: number): void {
+  onPong(sentMs: number, connection: PeerConnection): void {
     const tookMs = this.#services.options.clock.monotonicMs() - sentMs;
     if (!(tookMs >= 0)) return;
+    connection.roundTrips.notePong(sentMs, tookMs);
+    // The time that a ping waits behind bulk data says nothing about the distance.
+    if (connection !== this.#channels?.connectionFor("urgent")) return;
     this.#roundTripMs = tookMs;
     this.counters.roundTripSeconds.observe(tookMs / 1000);
   }
@@ -223,6 +250,8 @@ export class PeerLink implements OutgoingChannelsOwner {
     this.#roundTripMs = Number.NaN;
     this.counters.sendFailures++;
     this.counters.disconnects++;
+    this.#forgetOldFailures();
+    this.#failures.push({ atMs: clock.monotonicMs(), reason });
     this.#logger.warn("peer became inactive (message send to peer failed)", {
       "peer-id": this.member.toString(16),
       error: reason,
@@ -284,9 +313,10 @@ export class PeerLink implements OutgoingChannelsOwner {
     this.#channels.start(head);
   }
 
-  logDialFailure(reason: string): void {
+  noteDial(reason: string | null): void {
+    this.dialError = reason;
     const logged = this.#loggedReasons;
-    if (logged.has(reason) || logged.size >= LOGGED_REASONS_MAX) return;
+    if (reason === null || logged.has(reason) || logged.size >= LOGGED_REASONS_MAX) return;
     logged.add(reason);
     this.#logger.warn("failed to reach peer", {
       "local-member-id": this.#services.memberId.toString(16),
@@ -296,8 +326,7 @@ export class PeerLink implements OutgoingChannelsOwner {
   }
 
   #failed(failure: ChannelFailure): void {
-    this.dialError = failure.reason;
-    this.logDialFailure(failure.reason);
+    this.noteDial(failure.reason);
     this.#urlIndex++;
     this.#retryLater(failure.kind);
     if (failure.kind === "removed") this.#services.noteRemoved();

@@ -77,6 +77,8 @@ export class PeerTable {
         advertisedUrls: link.advertisedUrls,
         activeSinceMs: link.activeSinceMs,
         roundTripMs: link.roundTripMs,
+        roundTrips: link.roundTrips,
+        recentFailures: link.recentFailures,
         queuedMessages: link.queuedMessages,
         queuedBytes: link.queuedBytes,
         counters: link.counters,
