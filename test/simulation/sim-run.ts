@@ -6,7 +6,6 @@
 import { errNoSpace } from "../../src/api/index.ts";
 import { enableVerify } from "../../src/base/assert.ts";
 import type { MemberOptions } from "../../src/server/index.ts";
-import { leaseTtlSecondsMin } from "../../src/server/wiring/member-options.ts";
 import { ArchiveCheck } from "./archive-check.ts";
 import { AuthOperator, USER_NAMES } from "./auth-operator.ts";
 import { AuthOracle } from "./auth-oracle.ts";
@@ -136,7 +135,6 @@ class SimRun {
     const clockDriftMax = profile.faults.drift === undefined ? 0 : CLOCK_DRIFT_MAX;
     this.#leases = new LeaseOracle(world, recorder, {
       clockDriftMax,
-      ttlSecondsMin: leaseTtlSecondsMin({ electionTimeoutMs: Math.min(...electionTimeoutsMs) }),
       ttlSecondsMax: profile.leaseSecondsMax,
       onGone: (lease) => this.#maker.forget(lease),
     });

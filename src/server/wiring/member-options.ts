@@ -2,10 +2,12 @@
  * Defines the options of a member: its access to disk, network and clock, its identity and its
  * limits.
  */
+
 import type { ExpiryInit, MemberSample } from "../../api/index.ts";
 import type { Corruption } from "../../database/index.ts";
 import type { PasswordHasher, ProcessMemory, Random } from "../../io/index.ts";
 import type { PeerTransport } from "../../peer/index.ts";
+import { ttlSecondsMinFor } from "../../state/lease/index.ts";
 import type { ReplicatedState } from "../../state/machine/index.ts";
 import type { TokenSettings } from "../access/open-tokens.ts";
 import type { AuditOptions } from "../audit/audit-log.ts";
@@ -165,10 +167,7 @@ export function electionTimeoutTicks(options: MemberOptions): number {
   return Math.max(2, Math.floor(options.electionTimeoutMs / options.heartbeatIntervalMs));
 }
 
-/** Shortest lease in election timeouts, as in etcd. */
-const LEASE_TTL_ELECTIONS = 1.5;
-
 /** Returns the shortest time to live of a lease, in whole seconds. */
 export function leaseTtlSecondsMin({ electionTimeoutMs }: MemberOptions): number {
-  return Math.ceil((LEASE_TTL_ELECTIONS * electionTimeoutMs) / 1000);
+  return ttlSecondsMinFor(electionTimeoutMs);
 }
