@@ -22,6 +22,7 @@ async function afterTimeout(timeout) {
     });
   const members = [await start(0), await start(1)];
   const clock = new SimClock();
+  clock.soon = (fire) => void setImmediate(fire);
   const client = new Client({ clock, endpoints: members.map(({ endpoint }) => endpoint) });
   cleanups.push(() => client.close(), ...members.map((member) => () => member.stop()));
   /** Returns the members that the next four calls reach. */

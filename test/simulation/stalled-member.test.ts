@@ -29,13 +29,13 @@ function started() {
       (response, error) => Object.assign(outcome, { response, error }),
       context,
     );
-    member.process.input(0, () => sendRequest(member.services, method, fields, call));
+    member.process.input(0, () => sendRequest(member.member.api, method, fields, call));
     await rest(200);
     return outcome;
   };
   const watch = (member, requireLeader) => {
     const stream = new TestStream(Infinity, requireLeader);
-    member.process.input(0, () => member.services.watch.watch(NO_REQUESTS, stream));
+    member.process.input(0, () => member.member.api.watch.watch(NO_REQUESTS, stream));
     return stream;
   };
   return { quiet, leader, follower, rest, send, watch };
@@ -74,7 +74,7 @@ test("a follower with a hung disk serves only what needs no leader, until the di
   expect(follower.member.parts.gate.refuse(CLIENT_CONTEXT, "Liveness")).toBeNull();
 
   await rest(6000);
-  expect((await send(follower, "Range", { key })).response.kvs[0].version).toBe(1);
+  expect((await send(follower, "Range", { key })).response.header.revision).toBe(2);
 });
 
 test("lock waiters and observers are released, and a waiter keeps its place for its retry", async () => {
@@ -83,7 +83,7 @@ test("lock waiters and observers are released, and a waiter keeps its place for 
   const holder = await send(leader, "Lock", { name, lease: 1n });
   const waiter = await send(follower, "Lock", { name, lease: 2n });
   const observer = new TestStream(Infinity);
-  follower.process.input(0, () => sendRequest(follower.services, "Observe", { name }, observer));
+  follower.process.input(0, () => sendRequest(follower.member.api, "Observe", { name }, observer));
   const candidate = await send(follower, "Campaign", { name, lease: 3n });
   follower.disk.stall(5000);
   await send(leader, "Put", { key });

@@ -70,7 +70,10 @@ export class Exchange implements Receiver {
     this.#onMessage = onMessage;
     this.#heardAtMs = clock.monotonicMs();
     const timeoutMs = Number.isFinite(atMs) ? Math.max(0, atMs - this.#heardAtMs) : undefined;
-    this.#call = calls.begin({ timeoutMs, signal }, (error) => this.#finish(error));
+    this.#call = calls.begin({ timeoutMs, signal }, (error) => {
+      if (signal?.reason?.name === "TimeoutError") transport.members.doubt(member);
+      this.#finish(error);
+    });
     this.outcome = new Promise((resolve) => {
       this.#resolve = resolve;
     });
