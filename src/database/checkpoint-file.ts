@@ -110,13 +110,19 @@ export class CheckpointFile {
       this.#end(this.#failure, done);
       return;
     }
-    this.#file.sync((error) => this.#end(error ?? this.#rename(), done));
+    const end = (error: DiskError | null): void => this.#end(error, done);
+    this.#file.sync((error) => {
+      const failure = error ?? this.#rename();
+      if (failure !== null || this.#start > 0) end(failure);
+      else this.#disk.syncDirectoryInBackground(this.#directory(), end);
+    });
   }
 
   /** Finishes the file before it returns. */
   finishNow(): DiskError | null {
     this.#flush();
-    const error = this.#failure ?? attempt(() => this.#file.syncNow()) ?? this.#rename();
+    let error = this.#failure ?? attempt(() => this.#file.syncNow()) ?? this.#rename();
+    if (this.#start === 0) error ??= attempt(() => this.#disk.syncDirectory(this.#directory()));
     let result: DiskError | null = null;
     this.#end(error, (ended) => {
       result = ended;
@@ -141,11 +147,11 @@ export class CheckpointFile {
 
   #rename(): DiskError | null {
     if (this.#start > 0) return null;
-    const directory = this.#path.slice(0, Math.max(this.#path.lastIndexOf("/"), 0)) || ".";
-    return attempt(() => {
-      this.#disk.rename(this.#path + TEMPORARY_SUFFIX, this.#path);
-      this.#disk.syncDirectory(directory);
-    });
+    return attempt(() => this.#disk.rename(this.#path + TEMPORARY_SUFFIX, this.#path));
+  }
+
+  #directory(): string {
+    return this.#path.slice(0, Math.max(this.#path.lastIndexOf("/"), 0)) || ".";
   }
 
   /** After a failure the disk may be full, and others need the space. */

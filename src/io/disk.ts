@@ -31,6 +31,8 @@ export interface Disk {
   remove(path: string): void;
   /** Makes changes of a directory durable: new names, renames and removals. */
   syncDirectory(path: string): void;
+  /** Like `syncDirectory`, on another thread. A leader that waited for a slow disk would miss its heartbeats. */
+  syncDirectoryInBackground(path: string, done: (error: DiskError | null) => void): void;
 }
 
 export interface OpenOptions {

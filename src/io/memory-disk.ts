@@ -1,4 +1,5 @@
 /** Disk in memory, for a member without files. */
+
 import { parentDirectory } from "../base/directory-path.ts";
 import { attempt } from "./attempt.ts";
 import { ChunkedBytes } from "./chunked-bytes.ts";
@@ -87,6 +88,13 @@ export class MemoryDisk implements Disk {
   remove(path: string): void {
     if (!this.exists(path)) refuse("remove", path, "ENOENT");
     for (const each of [path, ...this.#below(path)]) this.#nodes.delete(each);
+  }
+
+  syncDirectoryInBackground(path: string, done: (error: DiskError | null) => void): void {
+    setImmediate(
+      done,
+      attempt(() => this.syncDirectory(path)),
+    );
   }
 
   syncDirectory(path: string): void {

@@ -192,7 +192,7 @@ class Member {
     const { random, disk } = this;
     const choice = random.below(20);
     if (choice < 8) this.append();
-    else if (choice < 14) this.flush();
+    else if (choice < 12) this.flush();
     else if (choice < 17) disk.step();
     else if (choice === 17) this.snapshot();
     else if (choice === 18 && this.withMarks) this.log!.markSynced();

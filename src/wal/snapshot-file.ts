@@ -68,8 +68,11 @@ export function saveSnapshotFile(
   const end = (error: DiskError | null): void => {
     const closing = attempt(() => file?.close());
     const problem = error ?? closing ?? attempt(() => disk.rename(temporary, path));
-    if (problem !== null) attempt(() => disk.remove(temporary));
-    done(problem ?? attempt(() => disk.syncDirectory(directory)));
+    if (problem === null) disk.syncDirectoryInBackground(directory, done);
+    else {
+      attempt(() => disk.remove(temporary));
+      done(problem);
+    }
   };
   if (written === null) file!.sync(end);
   else end(written);

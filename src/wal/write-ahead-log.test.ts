@@ -268,3 +268,24 @@ test("a quiet log gets one mark, and writes nothing more while idle", () => {
   expect(syncedSeconds.length).toBe(2);
   log.close();
 });
+
+test("a log that is closed at any step of a cut keeps its pending entries", () => {
+  for (let steps = 0, isDurable = false; !isDurable; steps++) {
+    const disk = newDisk();
+    const options = { disk, directory: DIRECTORY, segmentBytes: 16_384 };
+    const log = WriteAheadLog.create(options, METADATA);
+    log.append([entry(1, 1, 10_000)], null);
+    syncedFlush(log);
+    disk.syncMode = "step";
+    log.append([entry(2, 1, 10_000)], null);
+    log.flush(() => {
+      isDurable = true;
+      expect(log.statistics().cutCount).toBe(1);
+    });
+    for (let i = 0; i < steps; i++) disk.step();
+    log.close();
+    disk.crash(steps);
+    const { recovered } = WriteAheadLog.open(options, 0);
+    expect([recovered.entries.length, recovered.cleanlyClosed]).toEqual([2, true]);
+  }
+});

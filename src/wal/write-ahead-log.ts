@@ -58,6 +58,14 @@ interface LogStart {
   readonly currentBytes: number;
 }
 
+/** A new segment that has its name, which may not be durable yet. */
+interface Cut {
+  readonly name: SegmentName;
+  readonly start: SegmentStart;
+  readonly segmentBytes: number;
+  readonly startMs: number;
+}
+
 type Activity = "idle" | "syncing" | "cutting" | "failed" | "closed";
 
 export class WriteAheadLog {
@@ -88,6 +96,7 @@ export class WriteAheadLog {
   #activity: Activity = "idle";
   #pumping = false;
   #mustCut = false;
+  #cut: Cut | null = null;
   /** Last entry, even if it is not written yet. */
   #lastIndex: number;
   #lastTerm: number;
@@ -296,7 +305,8 @@ export class WriteAheadLog {
       const startMs = this.#nowMs();
       const { file, start, bytes } = this.#writeSegmentStart();
       file.syncNow();
-      this.#finishCut(start, bytes, startMs);
+      this.#nameSegment(start, bytes, startMs);
+      this.#finishCutNow();
     });
   }
 
@@ -346,7 +356,12 @@ export class WriteAheadLog {
    */
   close(): void {
     if (this.#activity === "closed") return;
-    const before = this.#activity;
+    // The old segment must not grow once the new one has its name.
+    const failure =
+      this.#activity === "cutting" && this.#cut !== null
+        ? attempt(() => this.#finishCutNow())
+        : null;
+    const before = failure === null ? this.#activity : "failed";
     this.#activity = "closed";
     this.#quiet?.cancel();
     // Files that are being synced are closed afterwards.
@@ -364,6 +379,7 @@ export class WriteAheadLog {
     }
     if (before !== "syncing") writer.file.close();
     this.onClosed();
+    if (failure !== null) throw failure;
   }
 
   /** Starts the next write if possible. It is a loop, because a disk may finish a sync at once. */
@@ -433,11 +449,19 @@ export class WriteAheadLog {
     file.sync((error) => {
       if (this.#activity === "closed") this.#next.release();
       if (this.#activity !== "cutting") return;
-      if (error === null) this.#orFail(() => this.#finishCut(start, bytes, startMs));
+      if (error === null) this.#orFail(() => this.#nameSegment(start, bytes, startMs));
       else this.#fail(error);
-      this.#pump();
+      if (this.#cut !== null)
+        this.#disk.syncDirectoryInBackground(this.#directory, this.#nameSynced);
     });
   }
+
+  readonly #nameSynced = (error: DiskError | null): void => {
+    if (this.#activity !== "cutting") return;
+    if (error === null) this.#orFail(() => this.#finishCut());
+    else this.#fail(error);
+    this.#pump();
+  };
 
   #writeSegmentStart(): TakenSegment & { readonly start: SegmentStart } {
     const { chain } = this.#writer;
@@ -450,11 +474,21 @@ export class WriteAheadLog {
     return { file, bytes, start };
   }
 
-  #finishCut(start: SegmentStart, segmentBytes: number, startMs: number): void {
+  #nameSegment(start: SegmentStart, segmentBytes: number, startMs: number): void {
     const { chain } = this.#writer;
     const name = segmentName(chain.segment + 1, chain.previous.lastIndex + 1);
     this.#disk.rename(this.#next.path, this.#pathOf(name));
+    this.#cut = { name, start, segmentBytes, startMs };
+  }
+
+  #finishCutNow(): void {
     this.#disk.syncDirectory(this.#directory);
+    this.#finishCut();
+  }
+
+  #finishCut(): void {
+    const { name, start, segmentBytes, startMs } = this.#cut!;
+    this.#cut = null;
     this.#next.release();
     this.#writer.switchTo(this.#disk, this.#pathOf(name), segmentBytes, start);
     this.#segments.add(name, segmentBytes);

@@ -6,6 +6,7 @@ import { featureMutants } from "./feature-mutants.ts";
 import type { Incident } from "./incidents.ts";
 import { regressions } from "./regressions.ts";
 import { REJECT_PUTS, rejections } from "./rejections.ts";
+import { slowMutants } from "./slow/mutants.ts";
 
 const RAFT_SIMULATOR = {
   file: "src/raft/random-cluster.test.ts",
@@ -461,4 +462,5 @@ export const guards: readonly Incident[] = [
   ...rejections,
   ...regressions,
   ...featureMutants,
+  ...slowMutants,
 ];

@@ -1,4 +1,5 @@
 /** The disk of one member: syncs take time, and sometimes very long. */
+import { attempt } from "../../src/io/index.ts";
 import { type Fault, FaultDisk } from "../../src/io/testing/fault-disk.ts";
 import type { SeededRandom } from "../../src/io/testing/seeded-random.ts";
 import type { SimProcess } from "./sim-process.ts";
@@ -64,6 +65,19 @@ export class SimDisk extends FaultDisk {
       });
       throw error;
     }
+  }
+
+  /** A slow sync on the member's only thread stops the process for as long. */
+  override syncDirectory(path: string): void {
+    super.syncDirectory(path);
+    if (this.slowSyncMs === 0) return;
+    this.#process.world.note(`${this.#process.name} waits for a sync of ${path}`);
+    this.#process.pause();
+    this.#process.world.after(this.slowSyncMs, () => this.#process.resume());
+  }
+
+  override syncDirectoryInBackground(path: string, done): void {
+    this.startInBackground(() => done(attempt(() => super.syncDirectory(path))));
   }
 
   override startInBackground(complete: () => void): void {

@@ -183,6 +183,15 @@ export class BunDisk implements Disk {
     this.#observer?.afterNameChange?.(path);
   }
 
+  syncDirectoryInBackground(path: string, done: (error: DiskError | null) => void): void {
+    const synced = this.#withoutSync ? Promise.resolve() : platformFiles.syncDirectoryAsync(path);
+    // An error that `done` throws must not become the rejection of a promise.
+    synced.then(
+      () => setImmediate(done, null),
+      (cause) => setImmediate(done, wrap("sync", path, cause)),
+    );
+  }
+
   syncDirectory(path: string): void {
     if (this.#withoutSync) return;
     attempt("sync", path, () => platformFiles.syncDirectory(path));

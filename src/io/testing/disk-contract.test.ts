@@ -45,6 +45,12 @@ describe.each(disks)("%s", (_name, disk, directory) => {
     file.close();
   });
 
+  test("syncs a directory in the background, and reports a missing one", async () => {
+    const sync = (path) => new Promise((done) => disk.syncDirectoryInBackground(path, done));
+    expect(await sync(directory)).toBeNull();
+    expect(await sync(`${directory}/missing`)).toMatchObject({ code: "ENOENT" });
+  });
+
   test("writes many buffers in a row", () => {
     const file = disk.open(`${directory}/many`, { create: true });
     file.writeManyAt([new Uint8Array([1]), new Uint8Array(0), new Uint8Array([2, 3])], 2);

@@ -6,6 +6,7 @@
  * What a test decides: when syncs complete (`syncMode`, `step`), which operation fails (`inject`), after which
  * operation the power goes (`crashAfter`), and with `crash(seed)` what is left.
  */
+import { attempt } from "../attempt.ts";
 import type { Disk, DiskFile, OpenOptions } from "../index.ts";
 import { DiskError } from "../index.ts";
 import { FaultFile } from "./fault-file.ts";
@@ -253,6 +254,10 @@ export class FaultDisk implements Disk {
     parent.entries.delete(name);
     this.#noteNames([parent], () => parent.durableEntries.delete(name));
     this.after();
+  }
+
+  syncDirectoryInBackground(path: string, done: (error: DiskError | null) => void): void {
+    this.startInBackground(() => done(attempt(() => this.syncDirectory(path))));
   }
 
   syncDirectory(path: string): void {

@@ -29,6 +29,8 @@ export class FencedDisk {
       exchange: (one, other) => use().exchange(one, other),
       remove: (path) => use().remove(path),
       syncDirectory: (path) => use().syncDirectory(path),
+      syncDirectoryInBackground: (path, done) =>
+        use().syncDirectoryInBackground(path, this.#whileRunning(done)),
     };
   }
 

@@ -31,6 +31,7 @@ export class MemberLocks {
       exchange: (one, other) => disk.exchange(one, other),
       remove: (path) => disk.remove(path),
       syncDirectory: (path) => disk.syncDirectory(path),
+      syncDirectoryInBackground: (path, done) => disk.syncDirectoryInBackground(path, done),
     };
   }
 

@@ -9,7 +9,7 @@ import { type HandOverParts, transferTo } from "../replication/hand-over.ts";
 import type { ServingState } from "../requests/serving-state.ts";
 import type { CoreParts } from "./build-core.ts";
 import type { UpkeepParts } from "./build-upkeep.ts";
-import type { MemberOptions } from "./member-options.ts";
+import { type MemberOptions, requestTimeoutMs } from "./member-options.ts";
 import type { PartList } from "./part-list.ts";
 
 export function buildAdminServices(
@@ -96,7 +96,10 @@ export function buildAdminServices(
     memory,
     stalledDiskMs: () => {
       const stalledMs = loop.diskStalledMs();
-      return stalledMs < electionTimeoutMs ? 0 : stalledMs;
+      // Equally slow members must not all leave their load balancer while they can still serve writes.
+      const isBehindQuorum = node.commit() > core.state.storage.wal.syncedIndex();
+      const limitMs = isBehindQuorum ? electionTimeoutMs : requestTimeoutMs(options);
+      return stalledMs < limitMs ? 0 : stalledMs;
     },
   });
 

@@ -99,6 +99,10 @@ export class ProgressCheck {
       );
     }
     if (this.#expected === null) return;
+    const members = this.#parts.cluster.serving();
+    if (members.every(({ member }) => member!.services.health.stalledDiskMs() > 0)) {
+      this.#report("none-ready", "all members fail the readiness check for their disks");
+    }
     const { leader, term } = this.#expected;
     const { node, state } = leader.member!;
     if (!node.isLeader() || node.term() !== term) {

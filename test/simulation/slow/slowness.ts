@@ -16,8 +16,8 @@ export type SlowFocus = (typeof SLOW_FOCUSES)[number];
 
 const WARM_UP_MS = 1000;
 const DURATION_MS = 8000;
-/** A write takes up to three syncs, and must not exceed the request timeout. */
-const SYNC_MS_MAX = 2000;
+/** A write that begins a segment of the log takes three syncs, which must not exceed the request timeout. */
+const SYNC_MS_MAX = 1800;
 const LARGE_PUTS = 4;
 
 export class Slowness {
