@@ -3,6 +3,7 @@
 import { expect, test } from "bun:test";
 import { posix } from "node:path";
 import manifest from "../../package.json" with { type: "json" };
+import { codeBlocksOf } from "../e2e/documents/command-blocks.ts";
 import { trackedTextFiles } from "./source-files.ts";
 
 const files = trackedTextFiles();
@@ -41,6 +42,15 @@ test("every link of a document leads to a file and a heading", () => {
       if ((found === undefined && !isFolder) || !isThere) wrong.push(`${path}: ${link}`);
     }
   }
+  expect(wrong).toEqual([]);
+});
+
+test("every code block names its language", () => {
+  const wrong = documents.flatMap(({ path }) =>
+    codeBlocksOf(path)
+      .filter(({ language }) => language === "")
+      .map(({ line }) => `${path}:${line}`),
+  );
   expect(wrong).toEqual([]);
 });
 

@@ -23,6 +23,7 @@ import {
   createProject,
   membersOf,
   processesWith,
+  RUNTIME,
   startProgram,
 } from "../../support/user-project.ts";
 import { BUCKET, startS3 } from "../archive/s3-server.ts";
@@ -173,7 +174,8 @@ describeLong("open", () => {
   });
 
   for (const [name, runtime] of Object.entries({ Node: "node", Bun: process.execPath })) {
-    test(`on ${name}, an idle store lets a program exit, but a watch or a lock does not`, async () => {
+    const title = `on ${name}, an idle store lets a program exit, but a watch or a lock does not`;
+    testWithProgram(runtime, "nodejs", title, async () => {
       const store = join(project, name);
       const start = (body, location = store) => startProgram(project, location, body, runtime);
       const holder = start('await kv.lock("lock", { ttl: "10m" }); console.log("locked");');
@@ -197,7 +199,7 @@ describeLong("open", () => {
     const bucket = `s3://${BUCKET}/${crypto.randomUUID()}`;
     const members = () => processesWith(`--archive=${bucket}`);
     const count = 'console.log(String(await kv.increment("a", 1, { timeout: "1m" })));';
-    const start = (body) => startProgram(project, bucket, body, "node", s3.environment);
+    const start = (body) => startProgram(project, bucket, body, RUNTIME, s3.environment);
     try {
       const first = start(
         `await open("${bucket}/"); ${count} await process.stdin.toArray(); ${count}`,

@@ -7,6 +7,7 @@ import { join } from "node:path";
 import { writeLibrary } from "../../../build/client/main.ts";
 import { Cluster, writeCertificates } from "../../bench/compare/cluster.ts";
 import { describeLong, hasLongTests } from "../../support/long-test.ts";
+import { hasProgram } from "../../support/other-program.ts";
 import { referenceDirectory } from "../../support/reference.ts";
 import type { MemberKind } from "../../support/reference-etcd.ts";
 import { serveFaults } from "./serve-faults.ts";
@@ -52,7 +53,7 @@ describeLong("cairn-kv/client", () => {
     const [runtime, kind, transport] = run.split("-") as [string, MemberKind, string?];
     const command = COMMANDS[runtime]!;
     const missing = [
-      ...(Bun.which(command[0]!) === null ? [runtime] : []),
+      ...(hasProgram(command[0]!) ? [] : [runtime]),
       ...(kind === "etcd" && referenceDirectory() === null ? ["the reference etcd"] : []),
     ];
     if (missing.length > 0) {

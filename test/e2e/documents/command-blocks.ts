@@ -36,7 +36,7 @@ export function blocksIn(language: string, page: string): string[] {
 
 export function commandBlocksOf(page: string): CommandBlock[] {
   return codeBlocksOf(page).flatMap(({ language, line, text }) => {
-    if (language === "sh" || language === "") return [{ page, line, text: text.trim() }];
+    if (language === "sh") return [{ page, line, text: text.trim() }];
     if (language !== "console") return [];
     return Array.from(text.matchAll(COMMAND_AND_OUTPUT), ({ 1: command, 2: output, index }) => ({
       page,
