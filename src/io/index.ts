@@ -28,7 +28,7 @@ export {
 } from "./object-store.ts";
 export { type Pacing, paced } from "./paced.ts";
 export type { PasswordHasher } from "./password-hasher.ts";
-export type { ProcessMemory } from "./process-memory.ts";
+export { freeMemoryBytes, type GroupMemory, type ProcessMemory } from "./process-memory.ts";
 export type { Random } from "./random.ts";
 export { ResponsiveClock } from "./responsive-clock.ts";
 export { RetryingStore } from "./retrying-store.ts";

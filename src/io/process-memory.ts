@@ -1,12 +1,25 @@
+/** The control group that has the least memory left. Pages that the kernel can drop count as free. */
+export interface GroupMemory {
+  readonly limitBytes: number;
+  readonly freeBytes: number;
+}
+
 /** Port to the memory that this process uses. */
 export interface ProcessMemory {
   /**
-   * Returns the size in memory. This is a system call, so frequent callers should not use it each
-   * time.
+   * Returns the size in memory, without pages that the kernel can drop, such as those of the executable.
+   * This is a system call, so frequent callers should not use it each time.
    */
   residentBytes(): number;
+  /** Returns null if no control group limits the process. */
+  group?(): GroupMemory | null;
   /** Collects garbage and returns memory to the system. Blocks the whole process. */
   collect(): void;
   /** Frees garbage that was made recently, so that its memory is used again. This is many times faster. */
   collectYoung?(): void;
+}
+
+/** Returns how much memory can still be allocated under both this limit and that of the control group. */
+export function freeMemoryBytes(memory: ProcessMemory, limitBytes: number): number {
+  return Math.min(limitBytes - memory.residentBytes(), memory.group?.()?.freeBytes ?? limitBytes);
 }

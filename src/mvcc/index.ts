@@ -30,5 +30,5 @@ export type {
   RangeResult,
   RevisionProblem,
 } from "./types.ts";
-export { removeVersionDeadlines } from "./version-deadlines.ts";
+export { removeVersionDeadlines, VERSION_DEADLINE_BYTES } from "./version-deadlines.ts";
 export { WriteTimes } from "./write-times.ts";

@@ -1,5 +1,6 @@
 import { edenGC } from "bun:jsc";
-import type { ProcessMemory } from "../process-memory.ts";
+import { readFileSync } from "node:fs";
+import type { GroupMemory, ProcessMemory } from "../process-memory.ts";
 
 /** Growth of the heap after which a full collection is requested: a fraction, with a minimum. */
 const OLD_GROWTH_PART = 1 / 4;
@@ -8,11 +9,24 @@ const OLD_GROWTH_BYTES_MIN = 16 * 1024 * 1024;
 const FULL_COLLECTION_MS = 50;
 
 export class BunProcessMemory implements ProcessMemory {
+  readonly group: () => GroupMemory | null;
   /** Smallest size of the heap since the last request for a full collection. */
   #lowestHeapBytes = Number.POSITIVE_INFINITY;
   #requestedMs = Number.NEGATIVE_INFINITY;
 
+  constructor(group: () => GroupMemory | null) {
+    this.group = group;
+  }
+
   residentBytes(): number {
+    try {
+      const status =
+        process.platform === "linux" ? readFileSync("/proc/self/status", "latin1") : "";
+      const sizes = /^RssAnon:\s*(\d+).*^RssShmem:\s*(\d+)/ms.exec(status);
+      if (sizes !== null) return (Number(sizes[1]) + Number(sizes[2])) * 1024;
+    } catch {
+      // A sandbox may have no /proc.
+    }
     return process.memoryUsage.rss();
   }
 

@@ -5,7 +5,7 @@
 import { freemem } from "node:os";
 import type { StateHash } from "../../archive/index.ts";
 import { byteSizeText } from "../../base/byte-size.ts";
-import type { Disk } from "../../io/index.ts";
+import { type Disk, freeMemoryBytes } from "../../io/index.ts";
 import type { Member } from "../../server/index.ts";
 import type { Config } from "../settings/flag-table.ts";
 
@@ -133,7 +133,7 @@ function checkDisk({ disk, dataDirectory }: Member["options"], neededBytes: numb
 
 function checkMemory(options: Member["options"], neededBytes: number): void {
   const { memory, memoryLimitBytes, readMemoryLimit = () => memoryLimitBytes } = options;
-  const freeBytes = Math.min(freemem(), readMemoryLimit() - memory.residentBytes());
+  const freeBytes = Math.min(freemem(), freeMemoryBytes(memory, readMemoryLimit()));
   if (freeBytes >= neededBytes) return;
   throw new Error(
     "not enough memory for a restore test: " +

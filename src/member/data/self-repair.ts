@@ -15,7 +15,7 @@ import {
   DatabaseImage,
   isCorruption,
 } from "../../database/index.ts";
-import { pause } from "../../io/index.ts";
+import { freeMemoryBytes, pause } from "../../io/index.ts";
 import {
   corruptionFields,
   DivergenceRecords,
@@ -356,5 +356,5 @@ function peersOf({ member }: RunningMember): bigint[] {
 function hasMemoryForRestore({ member }: RunningMember): boolean {
   const { memory, pageCacheBytes } = member.options;
   const neededBytes = RESTORE_BYTES + pageCacheBytes + 2 * member.state.store.indexBytes();
-  return memory.residentBytes() + neededBytes <= member.parts.memory.limitBytes;
+  return neededBytes <= freeMemoryBytes(memory, member.parts.memory.limitBytes);
 }

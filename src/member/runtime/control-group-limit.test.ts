@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test";
-import { controlGroupLimit } from "./control-group-limit.ts";
+import { controlGroupLimit, controlGroupMemory } from "./control-group-limit.ts";
 
 const limitIn = (files: Record<string, string>) => controlGroupLimit((path) => files[path] ?? null);
 
@@ -43,4 +43,29 @@ test("no limit and no control groups are the same", () => {
   expect(limitIn({})).toBe(Number.POSITIVE_INFINITY);
   const none = { "/proc/self/cgroup": "0::/\n", "/sys/fs/cgroup/memory.max": "max\n" };
   expect(limitIn(none)).toBe(Number.POSITIVE_INFINITY);
+});
+
+test("the group with the least free memory counts, without the pages that the kernel can drop", () => {
+  const files = {
+    "/proc/self/cgroup": "0::/app\n",
+    "/sys/fs/cgroup/app/memory.max": "500\n",
+    "/sys/fs/cgroup/app/memory.current": "500\n",
+    "/sys/fs/cgroup/app/memory.stat":
+      "shmem 50\ninactive_file 200\nactive_file 90\nslab_reclaimable 10\n",
+    "/sys/fs/cgroup/memory.max": "1000\n",
+    "/sys/fs/cgroup/memory.current": "990\n",
+    "/sys/fs/cgroup/memory/memory.limit_in_bytes": "400\n",
+    "/sys/fs/cgroup/memory/memory.stat": "total_cache 300\ntotal_rss 100\ntotal_shmem 20\n",
+  };
+  const groupWith = (more) => controlGroupMemory((path) => more[path] ?? files[path] ?? null);
+  expect(groupWith({})).toEqual({ limitBytes: 500, freeBytes: 300 });
+  expect(groupWith({ "/sys/fs/cgroup/memory.stat": "inactive_file 200\n" })).toEqual({
+    limitBytes: 1000,
+    freeBytes: 210,
+  });
+  expect(groupWith({ "/proc/self/cgroup": "4:memory:/\n" })).toEqual({
+    limitBytes: 400,
+    freeBytes: 280,
+  });
+  expect(groupWith({ "/proc/self/cgroup": "" })).toBeNull();
 });

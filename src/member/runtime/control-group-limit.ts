@@ -1,9 +1,10 @@
 /**
- * Reads the memory limit of this process's control group, version 2 or 1. Groups are nested, and
+ * Reads the memory limit and usage of this process's control group, version 2 or 1. Groups are nested, and
  * the smallest limit on the way to the root applies. `memory.high` counts as a limit like
  * `memory.max`, because the system slows a process above it almost to a halt.
  */
 import { posix } from "node:path";
+import type { GroupMemory } from "../../io/index.ts";
 
 const ROOT = "/sys/fs/cgroup";
 /** Version 1 reports a number near 2^63 for "no limit". */
@@ -12,30 +13,57 @@ const LIMIT_BYTES_MAX = 2 ** 60;
 /** Returns the text of a file, or null if it cannot be read. */
 export type ReadText = (path: string) => string | null;
 
-/** Returns the limit in bytes, Infinity if there is none. */
-export function controlGroupLimit(read: ReadText): number {
-  const groups = read("/proc/self/cgroup") ?? "";
-  let limit = Number.POSITIVE_INFINITY;
-  for (const [, controllers, group] of groups.matchAll(/^\d+:([^:]*):(\/.*)$/gm)) {
-    const names = controllers!.split(",");
-    if (controllers === "") {
-      limit = Math.min(limit, smallestLimit(read, ROOT, group!, "memory.max", "memory.high"));
-    } else if (names.includes("memory")) {
-      const top = `${ROOT}/memory`;
-      limit = Math.min(limit, smallestLimit(read, top, group!, "memory.limit_in_bytes"));
-    }
-  }
-  return limit;
+interface LimitedGroup {
+  readonly directory: string;
+  readonly version: 1 | 2;
+  readonly limitBytes: number;
 }
 
-function smallestLimit(read: ReadText, top: string, group: string, ...files: string[]): number {
-  let limit = Number.POSITIVE_INFINITY;
-  for (let at = group; ; at = posix.dirname(at)) {
-    // A container sees its own group as the root, whatever path /proc reports.
-    for (const file of files) {
-      const bytes = Number.parseInt(read(posix.join(top, at, file)) ?? "", 10);
-      if (bytes > 0 && bytes < LIMIT_BYTES_MAX) limit = Math.min(limit, bytes);
-    }
-    if (at === "/") return limit;
+/** Returns the limit in bytes, Infinity if there is none. */
+export function controlGroupLimit(read: ReadText): number {
+  return Math.min(...Array.from(limitedGroups(read), ({ limitBytes }) => limitBytes));
+}
+
+/** Returns null if no group has a limit and reports its usage. */
+export function controlGroupMemory(read: ReadText): GroupMemory | null {
+  let fullest: GroupMemory | null = null;
+  for (const group of limitedGroups(read)) {
+    const { limitBytes } = group;
+    const freeBytes = limitBytes - usedBytes(read, group);
+    if (freeBytes < (fullest?.freeBytes ?? limitBytes)) fullest = { limitBytes, freeBytes };
   }
+  return fullest;
+}
+
+function* limitedGroups(read: ReadText): Generator<LimitedGroup> {
+  const groups = read("/proc/self/cgroup") ?? "";
+  for (const [, controllers, group] of groups.matchAll(/^\d+:([^:]*):(\/.*)$/gm)) {
+    const version = controllers === "" ? 2 : 1;
+    if (version === 1 && !controllers!.split(",").includes("memory")) continue;
+    const files = version === 2 ? ["memory.max", "memory.high"] : ["memory.limit_in_bytes"];
+    // A container sees its own group as the root, whatever path /proc reports.
+    for (let at = group!; ; at = posix.dirname(at)) {
+      const directory = posix.join(ROOT, version === 2 ? "" : "memory", at);
+      const limits = files.map((file) =>
+        Number.parseInt(read(posix.join(directory, file)) ?? "", 10),
+      );
+      const limitBytes = Math.min(...limits.filter((bytes) => bytes > 0));
+      if (limitBytes < LIMIT_BYTES_MAX) yield { directory, version, limitBytes };
+      if (at === "/") break;
+    }
+  }
+}
+
+/** Returns the memory that the kernel cannot drop, which includes files on a tmpfs, or NaN if it is unknown. */
+function usedBytes(read: ReadText, { directory, version }: LimitedGroup): number {
+  const statistics = read(posix.join(directory, "memory.stat"));
+  if (statistics === null) return Number.NaN;
+  const bytesOf = (name: string): number =>
+    Number(new RegExp(`^${name} (\\d+)`, "m").exec(statistics)?.[1] ?? 0);
+  // The total of version 1 includes the kernel's own caches, which it does not report separately.
+  if (version === 1) return bytesOf("total_rss") + bytesOf("total_shmem");
+  const totalBytes = Number.parseInt(read(posix.join(directory, "memory.current")) ?? "", 10);
+  return (
+    totalBytes - bytesOf("active_file") - bytesOf("inactive_file") - bytesOf("slab_reclaimable")
+  );
 }

@@ -2,10 +2,11 @@
 import { readFileSync } from "node:fs";
 import { byteSizeText } from "../../base/byte-size.ts";
 import { BunProcessMemory } from "../../io/bun/index.ts";
+import { freeMemoryBytes } from "../../io/index.ts";
 import { type MemberOptions, pageCacheShare } from "../../server/index.ts";
 import { ConfigProblem } from "../settings/config-problem.ts";
 import type { Config } from "../settings/flag-table.ts";
-import { controlGroupLimit } from "./control-group-limit.ts";
+import { controlGroupLimit, controlGroupMemory } from "./control-group-limit.ts";
 
 /** Smallest useful limit. The runtime with an empty store already takes more than half of it. */
 const LIMIT_BYTES_MIN = 128 * 1024 * 1024;
@@ -21,7 +22,8 @@ export function memoryOf(config: Config): MemoryOptions | ConfigProblem {
   const pageCacheBytes = Math.min(config["page-cache-bytes"], pageCacheShare(memoryLimitBytes));
   // The limit of a service or pod can change while the member runs.
   const readMemoryLimit = config["memory-limit"] === 0 ? systemLimit : undefined;
-  return { pageCacheBytes, memoryLimitBytes, readMemoryLimit, memory: new BunProcessMemory() };
+  const memory = processMemory();
+  return { pageCacheBytes, memoryLimitBytes, readMemoryLimit, memory };
 }
 
 /** Returns the limit in bytes, Infinity if there is none. */
@@ -35,7 +37,11 @@ export function memoryLimitOf(config: Config): number | ConfigProblem {
 
 /** Returns how much more the control group can hold, or Infinity if it has no limit. */
 export function controlGroupFreeBytes(): number {
-  return systemLimit() - new BunProcessMemory().residentBytes();
+  return freeMemoryBytes(processMemory(), systemLimit());
+}
+
+function processMemory(): BunProcessMemory {
+  return new BunProcessMemory(() => controlGroupMemory(readText));
 }
 
 function systemLimit(): number {

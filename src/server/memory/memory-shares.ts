@@ -71,10 +71,14 @@ export function logShare(limitBytes: number): number {
   return Math.min(LOG_BYTES_MAX, Math.floor(limitBytes / PART));
 }
 
-/** Returns the shares of a limit. Under memory pressure, each is divided further by `divisor`. */
-export function divideMemory(limitBytes: number, divisor = 1): MemoryShares {
-  const share = (name: keyof typeof WIDEST, part: number): number =>
-    Math.min(WIDEST[name], Math.floor(limitBytes / part)) / divisor;
+/** Returns the shares of a limit. Under memory pressure, each is divided further by one of the divisors. */
+export function divideMemory(
+  limitBytes: number,
+  divisor = 1,
+  cacheDivisor = divisor,
+): MemoryShares {
+  const share = (name: keyof typeof WIDEST, part: number, by = divisor): number =>
+    Math.min(WIDEST[name], Math.floor(limitBytes / part)) / by;
   return {
     answerBytes: share("answerBytes", PART),
     requestBytes: Math.max(
@@ -84,7 +88,7 @@ export function divideMemory(limitBytes: number, divisor = 1): MemoryShares {
     watchQueueBytes: share("watchQueueBytes", WATCH_QUEUE_PART),
     // Smaller batches would save little memory and cost many syncs.
     batchBytes: Math.max(MIB, share("batchBytes", BATCH_PART)),
-    recordCacheBytes: share("recordCacheBytes", RECORD_CACHE_PART),
-    pageCachePart: 1 / divisor,
+    recordCacheBytes: share("recordCacheBytes", RECORD_CACHE_PART, cacheDivisor),
+    pageCachePart: 1 / cacheDivisor,
   };
 }

@@ -74,6 +74,7 @@ test("writes wait for the memory that a long compaction takes", () => {
     isShort: () => true,
     mayBeNearLimit: () => true,
     excessBytes: () => MIB,
+    crowdedGroupBytes: () => null,
     noteWaiting() {},
   };
   const account = { historyMemoryBytes: () => 0 };
@@ -131,5 +132,39 @@ test("compactions stop after one that did not help", () => {
     world.run(3000);
     expect(errorOf(world, world.put("key"))).toBe(errMemoryFull);
   }
+  expect(reclaimer.compactionCount).toBe(1);
+});
+
+test("a full control group shrinks the caches and a long history, but rejects no write", () => {
+  const { world, memory, database, reclaimer } = start();
+  const guard = world.member.parts.memory;
+  const { shares } = guard;
+  memory.otherBytes = 20 * MIB;
+  memory.group = () => ({ limitBytes: 128 * MIB, freeBytes: MIB });
+  world.run(1000);
+  for (let i = 0; i < 24; i++) {
+    expect(errorOf(world, world.put("key", VALUE))).toBeNull();
+    world.run(200);
+    if (i < 6) expect(reclaimer.compactionCount).toBe(0);
+  }
+  expect(database.inUseBytes()).toBeLessThan(14 * MIB);
+  expect(guard.refusedCount).toBe(0);
+  expect(guard.shares).toEqual({
+    ...shares,
+    pageCachePart: 1 / 16,
+    recordCacheBytes: shares.recordCacheBytes / 16,
+  });
+  memory.group = () => null;
+  world.run(1000);
+  expect(guard.shares).toEqual(shares);
+});
+
+test("the history of an idle member gives way when its control group fills up", () => {
+  const { world, memory, reclaimer } = start();
+  memory.otherBytes = 20 * MIB;
+  for (let i = 0; i < 12; i++) errorOf(world, world.put("key", VALUE));
+  world.run(5000);
+  memory.group = () => ({ limitBytes: 128 * MIB, freeBytes: MIB });
+  world.run(5000);
   expect(reclaimer.compactionCount).toBe(1);
 });

@@ -39,12 +39,28 @@ export class HistoryInMemory {
   #shortSinceMs = Number.POSITIVE_INFINITY;
   /** End of the latest compaction, or Infinity while one runs. Even one for another limit takes memory meanwhile. */
   #compactedMs = Number.NEGATIVE_INFINITY;
+  /** Size of the history at the start of the latest compaction, if the control group was nearly full. */
+  #startBytes = 0;
 
   constructor(parts: HistoryInMemoryParts) {
     this.#parts = parts;
   }
 
   isExceeded(): boolean {
+    return this.#exceedsOwnLimit() || this.#crowdsGroup();
+  }
+
+  /** Other processes may fill the control group whatever this one does, so a short history never gives way to them. */
+  #crowdsGroup(): boolean {
+    const { account, memory, clock } = this.#parts;
+    const groupBytes = memory.crowdedGroupBytes();
+    if (groupBytes === null) return false;
+    const bytes = account.historyMemoryBytes();
+    if (bytes < groupBytes * NOTABLE_FRACTION) return false;
+    return bytes >= this.#startBytes || clock.monotonicMs() >= this.#compactedMs + RELEASE_MS;
+  }
+
+  #exceedsOwnLimit(): boolean {
     const { memory, clock } = this.#parts;
     const isShort = this.isShort();
     const attempt = this.#attempt;
@@ -81,16 +97,19 @@ export class HistoryInMemory {
     const nowMs = clock.monotonicMs();
     this.#shortSinceMs = Math.min(this.#shortSinceMs, nowMs);
     const reliefMs = Math.max(this.#shortSinceMs, this.#compactedMs) + RELEASE_MS;
-    const isExpected = this.isExceeded() || nowMs < reliefMs;
+    const isExpected = this.#exceedsOwnLimit() || nowMs < reliefMs;
     if (isExpected) memory.noteWaiting();
     return isExpected;
   }
 
   /** Notes that a compaction is running, whichever member has requested it. */
   noteRunning(): void {
+    const { account, memory } = this.#parts;
+    if (this.#compactedMs !== Number.POSITIVE_INFINITY) {
+      this.#startBytes = memory.crowdedGroupBytes() === null ? 0 : account.historyMemoryBytes();
+    }
     this.#compactedMs = Number.POSITIVE_INFINITY;
     if (this.#attempt?.judgedMs === Number.POSITIVE_INFINITY) return;
-    const { memory } = this.#parts;
     const historyBytes = memory.mayBeNearLimit() ? this.#heldBytes() : 0;
     if (historyBytes === 0) return;
     this.#attempt = {

@@ -101,6 +101,7 @@ export function buildSpace(
     isSingleVoter,
   });
   parts.add(reclaimer);
+  memory.onCrowded = () => reclaimer.wake();
   const quotas = membership.prefixQuotas;
   const prefixQuotas = new PrefixQuotaGuard({ quotas, store, background, clock });
   parts.add(prefixQuotas);

@@ -16,7 +16,7 @@ import {
 import { openTokens } from "../access/open-tokens.ts";
 import type { TokenProvider } from "../access/token-provider.ts";
 import { logAlarmChange } from "../maintenance/log-alarm-change.ts";
-import { startCollector } from "../memory/memory-guard.ts";
+import { startCollector } from "../memory/garbage-collector.ts";
 import { warnOfSlowSync } from "../replication/delay-warnings.ts";
 import { logLimits } from "../replication/log-limits.ts";
 import { RaftNode } from "../replication/raft-node.ts";

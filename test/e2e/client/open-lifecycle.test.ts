@@ -113,7 +113,9 @@ describeLong("the life of an embedded member", () => {
     const shell = (text) =>
       expect(Bun.spawnSync(["sh", "-c", text], { cwd: store }).stderr.toString()).toBe("");
     const fill = (kv) => Promise.all(Array.from({ length: 150 }, (_, at) => kv.put(`k/${at}`, "")));
-    await (await open(store)).close();
+    const first = await open(store);
+    await first.put("a", "");
+    await first.close();
     shell("cp -a . $PWD.closed");
     await using kv = await open(store, { timeout: "1m" });
     const [member] = membersOf(store);

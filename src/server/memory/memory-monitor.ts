@@ -1,0 +1,254 @@
+/**
+ * Measures the memory of the whole process, because no sum of parts would count the runtime and its garbage, and
+ * shrinks the shares as it gets scarce. Other processes in the control group only shrink the caches, because they may
+ * hold their memory for good.
+ */
+import { budget } from "../../base/budget.ts";
+import type { Clock, Logger, ProcessMemory, Timer } from "../../io/index.ts";
+import {
+  GARBAGE_BYTES_MAX,
+  GARBAGE_BYTES_PER_UNIT,
+  GarbageCollector,
+  LOOK_GROWTH_PART,
+} from "./garbage-collector.ts";
+import { GroupWatch } from "./group-watch.ts";
+import { MemoryMarks, type Pressure } from "./memory-marks.ts";
+import { divideMemory, type MemoryShares } from "./memory-shares.ts";
+
+/**
+ * Time between two looks at the process's memory. Growth by LOOK_GROWTH_PART of the limit also
+ * triggers one.
+ */
+const LOOK_INTERVAL_MS = 50;
+/** Time between two looks while the memory is above a mark and still growing. */
+const LOOK_PRESSED_MS = 10;
+/** Delay of the collection after a release, so that the work that follows a compaction is covered, too. */
+const RELEASE_DELAY_MS = 3000;
+/** Divisors of the memory shares, indexed by pressure. */
+const SHARE_DIVISORS = [1, 4, 16, 16] as const;
+/** Time between two readings of the limit, which the system may change while the process runs. */
+const LIMIT_INTERVAL_MS = 10_000;
+
+export interface MemoryParts {
+  /** Infinity for none. */
+  readonly limitBytes: number;
+  /** Returns the current limit; absent if it never changes. */
+  readonly readLimit?: (() => number) | undefined;
+  readonly memory: ProcessMemory;
+  /** Returns the memory that deleting all keys would take until the next compaction. */
+  readonly deletionBytes?: () => number;
+  /** True if the stored values are in memory, too. */
+  readonly isInMemory?: boolean;
+  readonly clock: Clock;
+  readonly logger: Logger;
+}
+
+export abstract class MemoryMonitor {
+  /** Called repeatedly while `crowdedGroupBytes` is set, because the group can fill up without any write. */
+  onCrowded: () => void = () => {};
+  protected readonly parts: MemoryParts;
+  protected readonly collector: GarbageCollector;
+  protected pressure: Pressure = 0;
+  readonly #group: GroupWatch;
+  readonly #listeners: ((shares: MemoryShares) => void)[] = [];
+  #marks: MemoryMarks;
+  #shares: MemoryShares;
+  #seenBytes = 0;
+  #grownBytes = 0;
+  #lookedUnits = budget.total;
+  #nextLookMs = 0;
+  #nextLimitMs: number;
+  #timer: Timer | null = null;
+  #releaseTimer: Timer | null = null;
+
+  constructor(parts: MemoryParts) {
+    this.parts = parts;
+    this.collector = new GarbageCollector(parts.memory, parts.clock);
+    this.#group = new GroupWatch(parts.memory);
+    this.#marks = new MemoryMarks(parts.limitBytes);
+    this.#nextLimitMs = parts.readLimit === undefined ? Number.POSITIVE_INFINITY : 0;
+    this.#shares = divideMemory(parts.limitBytes);
+  }
+
+  get limitBytes(): number {
+    return this.#marks.limitBytes;
+  }
+
+  /** Current memory shares, which shrink under pressure. */
+  get shares(): MemoryShares {
+    return this.#shares;
+  }
+
+  /** Calls the listener at once and whenever the shares change. */
+  onShares(listener: (shares: MemoryShares) => void): void {
+    this.#listeners.push(listener);
+    listener(this.#shares);
+  }
+
+  /** Returns whether the member rejects at least some writes. */
+  isShort(): boolean {
+    this.note();
+    return this.pressure >= 1;
+  }
+
+  /** Returns how much memory must be freed before the member accepts all writes again. */
+  excessBytes(): number {
+    return Math.max(0, this.collector.leftBytes - this.#marks.firstBytes);
+  }
+
+  /** Returns whether the process, including its garbage, is near the first mark or above it. */
+  mayBeNearLimit(): boolean {
+    return this.isShort() || this.#seenBytes >= this.#marks.nearBytes;
+  }
+
+  /** Like `mayBeNearLimit`, but without the garbage, which it collects if that is needed to find out. */
+  isNearLimit(): boolean {
+    const { collector } = this;
+    if (!this.mayBeNearLimit()) return false;
+    if (this.pressure > 0 || collector.leftBytes >= this.#marks.nearBytes) return true;
+    if (!collector.isWorthwhile(this.#seenBytes, this.limitBytes * LOOK_GROWTH_PART)) return false;
+    this.#seenBytes = collector.collect();
+    return this.#seenBytes >= this.#marks.nearBytes;
+  }
+
+  /** Returns the limit of the control group if it is nearly reached and the database is in memory, or null. */
+  crowdedGroupBytes(): number | null {
+    const { marks, limitBytes } = this.#group;
+    return this.parts.isInMemory && this.collector.leftBytes >= marks.nearBytes ? limitBytes : null;
+  }
+
+  /** Returns whether the member rejects all writes that need memory. */
+  isFull(): boolean {
+    this.note();
+    return this.pressure >= 2;
+  }
+
+  /** Returns whether even responses must wait, because only the memory above the last mark is left. */
+  isExhausted(): boolean {
+    this.note();
+    return this.pressure === 3;
+  }
+
+  /** Notes that a write waits for memory. Nothing grows meanwhile, so nothing else would cause a collection. */
+  noteWaiting(): void {
+    this.collector.awaitedMs = this.parts.clock.monotonicMs();
+  }
+
+  /**
+   * Notes that maintenance has released this much memory. If it is a lot, a collection returns it to the
+   * system even below the marks or without a limit, because an idle runtime may keep it for a long time.
+   */
+  noteReleased(bytes: number): void {
+    if (bytes < GARBAGE_BYTES_MAX) return;
+    // Above a mark, others are waiting for this memory.
+    const delayMs = this.#cachePressure() > 0 ? LOOK_INTERVAL_MS : RELEASE_DELAY_MS;
+    this.#releaseTimer ??= this.parts.clock.setTimer(delayMs, () => {
+      this.#releaseTimer = null;
+      this.collector.collect();
+      this.#lookNow();
+    });
+  }
+
+  noteDroppedEntries(bytes: number): void {
+    this.collector.noteDroppedEntries(bytes);
+  }
+
+  stop(): void {
+    this.collector.stop();
+    this.#timer?.cancel();
+    this.#releaseTimer?.cancel();
+  }
+
+  /**
+   * Looks at the memory if a look is due. Called after any work, because memory also grows without
+   * requests that ask.
+   */
+  note(): void {
+    const nowMs = this.parts.clock.monotonicMs();
+    if (nowMs >= this.#nextLimitMs) this.#followLimit(nowMs);
+    if (this.limitBytes === Number.POSITIVE_INFINITY) return;
+    const garbageBytes = (budget.total - this.#lookedUnits) * GARBAGE_BYTES_PER_UNIT;
+    if (nowMs >= this.#nextLookMs || garbageBytes >= this.limitBytes * LOOK_GROWTH_PART) {
+      this.#look(nowMs);
+    }
+  }
+
+  /** Notes a slice of long work that has spent these units of the budget. */
+  noteSlice(units: number): void {
+    if (!this.collector.collectAfterSlice(units, this.#seenBytes, this.limitBytes)) this.note();
+  }
+
+  /** Called when the process has passed a mark, or has moved to another one. */
+  protected abstract onPressure(bytes: number, nowMs: number): void;
+
+  protected noteGrowth(bytes: number, nowMs: number): void {
+    this.#grownBytes += bytes;
+    if (nowMs >= this.#nextLookMs || this.#grownBytes >= this.limitBytes * LOOK_GROWTH_PART)
+      this.#lookNow();
+  }
+
+  /** Returns the pressure that the process would have with this much more memory. */
+  protected pressureWith(bytes: number): Pressure {
+    this.#lookNow();
+    return this.#marks.pressureOf(this.#seenBytes + bytes);
+  }
+
+  #followLimit(nowMs: number): void {
+    this.#nextLimitMs = nowMs + LIMIT_INTERVAL_MS;
+    const limitBytes = this.parts.readLimit!();
+    if (limitBytes === this.limitBytes) return;
+    this.parts.logger.info("the memory limit has changed", {
+      "memory-limit-bytes": Number.isFinite(limitBytes) ? limitBytes : 0,
+    });
+    this.#marks = new MemoryMarks(limitBytes);
+    this.#group.reset();
+    this.#nextLookMs = 0;
+    this.pressure = 0;
+    this.#divide();
+  }
+
+  #lookNow(): void {
+    this.#nextLookMs = 0;
+    this.note();
+  }
+
+  #lookSoon(): void {
+    this.#timer ??= this.parts.clock.setTimer(LOOK_PRESSED_MS, () => {
+      this.#timer = null;
+      this.#lookNow();
+    });
+  }
+
+  #look(nowMs: number): void {
+    const { parts, collector, pressure: before } = this;
+    this.#nextLookMs = nowMs + LOOK_INTERVAL_MS;
+    this.#grownBytes = 0;
+    this.#lookedUnits = budget.total;
+    const marks = new MemoryMarks(this.limitBytes, parts.deletionBytes?.());
+    this.#marks = marks;
+    const residentBytes = parts.memory.residentBytes();
+    this.#group.update(residentBytes, nowMs);
+    const bytes = collector.collectIfDue(residentBytes, marks, this.#group.marks);
+    if (marks.pressureOf(bytes) > 0 && bytes > this.#seenBytes) this.#lookSoon();
+    this.#seenBytes = bytes;
+    // What came since the last collection may be garbage, which is no reason to reject requests.
+    this.pressure = marks.pressureOf(collector.leftBytes);
+    const cachePart = 1 / SHARE_DIVISORS[this.#cachePressure()];
+    if (this.pressure !== before || cachePart !== this.#shares.pageCachePart) this.#divide();
+    if (this.pressure !== before && this.pressure > 0) this.onPressure(bytes, nowMs);
+    if (this.crowdedGroupBytes() !== null) this.onCrowded();
+  }
+
+  #cachePressure(): Pressure {
+    return Math.max(
+      this.pressure,
+      this.#group.marks.pressureOf(this.collector.leftBytes),
+    ) as Pressure;
+  }
+
+  #divide(): void {
+    const cacheDivisor = SHARE_DIVISORS[this.#cachePressure()];
+    this.#shares = divideMemory(this.limitBytes, SHARE_DIVISORS[this.pressure], cacheDivisor);
+    for (const listener of this.#listeners) listener(this.#shares);
+  }
+}
