@@ -64,7 +64,7 @@ export abstract class MemoryMonitor {
   constructor(parts: MemoryParts) {
     this.parts = parts;
     this.collector = new GarbageCollector(parts.memory, parts.clock);
-    this.#group = new GroupWatch(parts.memory);
+    this.#group = new GroupWatch(parts.memory, parts.clock, () => this.#lookNow());
     this.#marks = new MemoryMarks(parts.limitBytes);
     this.#nextLimitMs = parts.readLimit === undefined ? Number.POSITIVE_INFINITY : 0;
     this.#shares = divideMemory(parts.limitBytes);
@@ -155,6 +155,7 @@ export abstract class MemoryMonitor {
 
   stop(): void {
     this.collector.stop();
+    this.#group.stop();
     this.#timer?.cancel();
     this.#releaseTimer?.cancel();
   }

@@ -162,6 +162,8 @@ test("a full control group shrinks the caches and a long history, but rejects no
 test("the history of an idle member gives way when its control group fills up", () => {
   const { world, memory, reclaimer } = start();
   memory.otherBytes = 20 * MIB;
+  memory.group = () => ({ limitBytes: 128 * MIB, freeBytes: 90 * MIB });
+  world.run(1000);
   for (let i = 0; i < 12; i++) errorOf(world, world.put("key", VALUE));
   world.run(5000);
   memory.group = () => ({ limitBytes: 128 * MIB, freeBytes: MIB });

@@ -1,11 +1,14 @@
 // The option `history` of `open`, and the size of a small store.
 import { afterAll, beforeAll, beforeEach, expect, spyOn, test } from "bun:test";
-import { readdirSync, rmSync, statSync } from "node:fs";
+import { readdirSync, readFileSync, rmSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { startMember } from "../../../src/client/embed/index.ts";
-import { open } from "../../../src/client/embed/main.ts";
+import { CompactedError, open } from "../../../src/client/embed/main.ts";
+import { cairnCommand } from "../../support/cairn-command.ts";
+import { freePort } from "../../support/cluster/ports.ts";
 import { describeLong, longTest } from "../../support/long-test.ts";
 import { testWithProgram } from "../../support/other-program.ts";
+import { repositoryDirectory } from "../../support/reference.ts";
 import { until } from "../../support/until.ts";
 import { createProject, membersOf, startProgram } from "../../support/user-project.ts";
 import { BUCKET, startS3 } from "../archive/s3-server.ts";
@@ -146,6 +149,92 @@ longTest(
         ({ code }) => code === "COMPACTED",
       ),
     );
+  },
+);
+
+/** Writes to another key, and waits until the retention has removed everything before that. */
+async function outlastHistory(kv) {
+  const { revision } = await kv.put("other", "");
+  await kv.put("other", "");
+  await until(() =>
+    kv.get("other", { at: revision }).then(
+      () => false,
+      ({ code }) => code === "COMPACTED",
+    ),
+  );
+}
+
+longTest("a quiet watch and a slow list outlast a short history and a crash", async () => {
+  const store = join(project, "readers");
+  await using kv = await open(store, { history: "1s", timeout: "1m" });
+  await Promise.all(Array.from({ length: 150 }, (_, at) => kv.put(`k/${at}`, "")));
+  const list = kv.list("k/");
+  await list.next();
+  const change = kv.watch("config", { after: list.revision }).next();
+  await outlastHistory(kv);
+  process.kill(membersOf(store)[0], "SIGKILL");
+  await kv.put("config", "new");
+  expect(String((await change).value.entry)).toBe("new");
+  expect(await Array.fromAsync(list)).toHaveLength(149);
+});
+
+longTest(
+  "the guide's consumer handles the orders that were compacted while it was stopped",
+  async () => {
+    const guide = readFileSync(join(repositoryDirectory, "docs", "guides", "client.md"), "utf8");
+    const block = guide.split(/```(?:ts)?/).find((text) => text.includes("shipping/seen"));
+    const code = new Bun.Transpiler({ loader: "ts" }).transformSync(block);
+    const consume = new (async () => {}).constructor("kv", "handle", "CompactedError", code);
+    for (const run of [1, 2]) {
+      const kv = await open(join(project, "orders"), { history: "1s" });
+      await kv.put(`orders/missed-${run}`, "");
+      await outlastHistory(kv);
+      const keys = [];
+      const ended = consume(kv, ({ entry }) => keys.push(entry.key), CompactedError).catch(
+        (error) => error.code,
+      );
+      await until(() => keys.includes(`orders/missed-${run}`));
+      await kv.put(`orders/new-${run}`, "");
+      await until(() => keys.includes(`orders/new-${run}`));
+      await kv.close();
+      expect([await ended, keys.includes("orders/missed-1")]).toEqual(["CANCELED", run === 1]);
+    }
+  },
+);
+
+longTest(
+  "a list does not continue in a restored snapshot that has older values of its keys",
+  async () => {
+    const [port, snapshot, dataDir] = [
+      await freePort(),
+      join(project, "backup.db"),
+      join(project, "restored"),
+    ];
+    const run = async (name, ...args) =>
+      expect(await Bun.spawn([...cairnCommand(name), ...args], { stderr: "ignore" }).exited).toBe(
+        0,
+      );
+    const first = await startMember({ port });
+    await using kv = await open(first.url, { timeout: "1m" });
+    await Promise.all(Array.from({ length: 150 }, (_, at) => kv.put(`k/${at}`, "old")));
+    await run("ctl", "--endpoints", first.url, "snapshot", "save", snapshot);
+    const { header } = await kv.etcd.put({ key: "k/99", value: "new" });
+    const list = kv.list("k/");
+    await list.next();
+    await first.stop();
+    await run(
+      "util",
+      "snapshot",
+      "restore",
+      snapshot,
+      "--data-dir",
+      dataDir,
+      "--bump-revision=10",
+      "--mark-compacted",
+    );
+    await using _second = await startMember({ port, dataDir });
+    expect((await kv.etcd.status()).header.cluster_id).toBe(header.cluster_id);
+    await expect(Array.fromAsync(list)).rejects.toMatchObject({ code: "COMPACTED" });
   },
 );
 

@@ -22,7 +22,7 @@ const BLOCK = /^ *```(?:ts|typescript|js|javascript)\n(.*?)^ *```$/gms;
 /** Names that an excerpt takes from the text around it. A block with imports must be complete. */
 const CONTEXT = `
   import { readFileSync } from "node:fs";
-  import { type Change, connect, type Kv, type Lock, open } from "cairn-kv";
+  import { type Change, CompactedError, connect, type Kv, type Lock, open } from "cairn-kv";
   import type { Cluster } from "cairn-kv/testing";
   import * as z from "zod";
   declare const kv: Kv, lock: Lock, cluster: Cluster, request: Request, url: URL, urls: string[];
