@@ -80,7 +80,7 @@ export class ApplyStall {
   #begin(cause: StallCause): void {
     this.cause = cause;
     this.#parts.logger.warn(
-      "this member cannot keep up with the quorum, and rejects requests that need a leader until it applies entries again",
+      "this member cannot keep up with the quorum, and rejects requests that need a leader",
       { "waiting-for": cause, "applied-index": this.#appliedIndex },
     );
     for (const listener of this.#listeners) listener();
