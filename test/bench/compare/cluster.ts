@@ -17,7 +17,18 @@ export interface Certificates {
   readonly keyFile: string;
 }
 
+/** The surroundings of one member. The addresses are those of loopback by default. */
+export interface Host {
+  readonly clientAddress?: string;
+  readonly peerAddress?: string;
+  /** A command that runs the member on this host. */
+  readonly wrapper: readonly string[];
+  remove(): void;
+}
+
 export interface ClusterOptions {
+  readonly Host?: new (at: number, dataDirectory: string) => Host;
+  readonly flags?: readonly string[];
   /** A command that runs each member. */
   readonly wrapper?: readonly string[] | undefined;
   readonly quotaBytes?: number;
@@ -33,7 +44,7 @@ const HERTZ = 100;
 /** Room for every put of a run: neither program's quota is what is measured. */
 export const QUOTA_BYTES = 8 * 2 ** 30;
 
-async function retry<Value>(attempt: () => Promise<Value>): Promise<Value> {
+export async function retry<Value>(attempt: () => Promise<Value>): Promise<Value> {
   const endMs = performance.now() + RETRY_LIMIT_MS;
   for (;;) {
     try {
@@ -43,6 +54,10 @@ async function retry<Value>(attempt: () => Promise<Value>): Promise<Value> {
       await Bun.sleep(POLL_MS);
     }
   }
+}
+
+function nameOf(at: number): string {
+  return `m${at + 1}`;
 }
 
 export async function writeCertificates(directory: string): Promise<Certificates> {
@@ -61,14 +76,16 @@ export async function writeCertificates(directory: string): Promise<Certificates
   };
 }
 
-export class Cluster {
+export class Cluster<OwnHost extends Host = Host> {
+  readonly hosts: OwnHost[] = [];
   readonly kind: MemberKind;
   readonly directory: string;
   readonly certificates: Certificates | null;
   readonly #children: MemberProcess[] = [];
   readonly #launchers: (() => MemberProcess)[] = [];
   readonly #options: ClusterOptions;
-  #ports: number[] = [];
+  /** Client URLs of all members. */
+  readonly urls: string[] = [];
   /** The value of --initial-cluster. */
   #initial = "";
   #leader = 0;
@@ -94,10 +111,12 @@ export class Cluster {
   ): Promise<Cluster> {
     const cluster = new Cluster(kind, directory, certificates, options);
     mkdirSync(directory, { recursive: true });
+    if (options.Host) process.prependListener("exit", cluster.removeHosts);
     try {
       await cluster.#start(members);
     } catch (failure) {
       await cluster.stop();
+      cluster.removeHosts();
       throw failure;
     }
     return cluster;
@@ -105,15 +124,15 @@ export class Cluster {
 
   /** host:port of the leader. */
   get endpoint(): string {
-    return `127.0.0.1:${this.port}`;
+    return new URL(this.url).host;
   }
 
   get port(): number {
-    return this.#ports[this.#leader]!;
+    return Number(new URL(this.url).port);
   }
 
   get url(): string {
-    return `${this.certificates === null ? "http" : "https"}://${this.endpoint}`;
+    return this.urls[this.#leader]!;
   }
 
   get target(): Target {
@@ -125,11 +144,19 @@ export class Cluster {
     return this.#leader;
   }
 
-  /** Client URLs of all members. */
-  get urls(): string[] {
-    const scheme = this.certificates === null ? "http" : "https";
-    return this.#ports.map((port) => `${scheme}://127.0.0.1:${port}`);
+  /** Returns the host at a position in `urls`. The position after the last one is that of a learner. */
+  hostOf(at: number): OwnHost {
+    const { Host } = this.#options;
+    if (Host !== undefined)
+      this.hosts[at] ??= new Host(at, join(this.directory, nameOf(at))) as OwnHost;
+    return this.hosts[at]!;
   }
+
+  readonly removeHosts = (): void => {
+    process.off("exit", this.removeHosts);
+    for (const child of this.#children) child.signal("SIGKILL");
+    for (const host of this.hosts.splice(0)) host.remove();
+  };
 
   /** The processes of all members. */
   get pids(): number[] {
@@ -163,25 +190,23 @@ export class Cluster {
     for (const url of this.urls) await retry(() => this.#fetch(url, "/health", {}));
   }
 
-  /** Adds a learner, measures the time from its start until it has the latest revision, and removes it. */
-  async measureCatchUpMs(): Promise<number> {
-    const scheme = this.certificates === null ? "http" : "https";
-    const client = `${scheme}://127.0.0.1:${await freePort()}`;
-    const peer = `${scheme}://127.0.0.1:${await freePort()}`;
-    const revision = await this.revision();
+  /** Adds a learner, measures the time from its start until it lags by at most `lagRevisions`, and removes it. */
+  async measureCatchUpMs(lagRevisions = 0): Promise<number> {
+    const at = this.urls.length;
+    const { client, peer } = await this.#newUrls(at);
     const added = await retry(() =>
       this.post("/v3/cluster/member/add", { peerURLs: [peer], isLearner: true }),
     );
     const startMs = performance.now();
     const flags = [
       "--initial-cluster",
-      `${this.#initial},learner=${peer}`,
+      `${this.#initial},${nameOf(at)}=${peer}`,
       "--initial-cluster-state=existing",
     ];
-    const learner = this.#spawn("learner", client, peer, flags);
+    const learner = this.#spawn(at, client, peer, flags);
     try {
       await retry(async () => {
-        if ((await this.revision(client)) < revision)
+        if ((await this.revision(client)) < (await this.revision()) - lagRevisions)
           throw new Error("the learner has not caught up");
       });
       return performance.now() - startMs;
@@ -190,7 +215,7 @@ export class Cluster {
       await learner.exited;
       const { ID } = added.member as unknown as { ID: string };
       await retry(() => this.post("/v3/cluster/member/remove", { ID }));
-      rmSync(join(this.directory, "learner"), { recursive: true, force: true });
+      rmSync(join(this.directory, nameOf(at)), { recursive: true, force: true });
     }
   }
 
@@ -211,41 +236,51 @@ export class Cluster {
     await this.findLeader();
   }
 
-  async stop(): Promise<void> {
-    for (const child of this.#children) child.signal("SIGKILL");
-    await Promise.all(this.#children.map(({ exited }) => exited));
+  /** Stops the leader last, so that it does not wait for a successor that is stopping too. */
+  async stop(signal: "SIGKILL" | "SIGTERM" = "SIGKILL"): Promise<void> {
+    const leader = this.#children[this.#leader];
+    for (const child of this.#children.toSorted(
+      (a, b) => Number(a === leader) - Number(b === leader),
+    )) {
+      child.signal(signal);
+      await child.exited;
+    }
   }
 
-  async #start(members: number): Promise<void> {
-    const scheme = this.certificates === null ? "http" : "https";
-    const names = Array.from({ length: members }, (_, at) => `m${at + 1}`);
-    this.#ports = await Promise.all(names.map(freePort));
-    const peers = (await Promise.all(names.map(freePort))).map(
-      (port) => `${scheme}://127.0.0.1:${port}`,
-    );
-    this.#initial = names.map((each, i) => `${each}=${peers[i]}`).join();
-    for (const [at, name] of names.entries()) {
-      const client = `${scheme}://127.0.0.1:${this.#ports[at]}`;
-      this.#launchers.push(() =>
-        this.#spawn(name, client, peers[at]!, ["--initial-cluster", this.#initial]),
-      );
-      this.#children.push(this.#launchers[at]!());
-    }
+  /** Starts the members, none of which may be running. */
+  async startAll(): Promise<void> {
+    for (const [at, launch] of this.#launchers.entries()) this.#children[at] = launch();
     await this.findLeader();
   }
 
-  #spawn(
-    name: string,
-    client: string,
-    peer: string,
-    clusterFlags: readonly string[],
-  ): MemberProcess {
-    const { wrapper = [], quotaBytes = QUOTA_BYTES } = this.#options;
+  async #start(members: number): Promise<void> {
+    const all = await Promise.all(Array.from({ length: members }, (_, at) => this.#newUrls(at)));
+    this.#initial = all.map(({ peer }, at) => `${nameOf(at)}=${peer}`).join();
+    for (const [at, { client, peer }] of all.entries()) {
+      this.urls.push(client);
+      this.#launchers.push(() =>
+        this.#spawn(at, client, peer, ["--initial-cluster", this.#initial]),
+      );
+    }
+    await this.startAll();
+  }
+
+  async #newUrls(at: number): Promise<{ client: string; peer: string }> {
+    const scheme = this.certificates === null ? "http" : "https";
+    const urlAt = async (address = "127.0.0.1") => `${scheme}://${address}:${await freePort()}`;
+    const host = this.hostOf(at);
+    return { client: await urlAt(host?.clientAddress), peer: await urlAt(host?.peerAddress) };
+  }
+
+  #spawn(at: number, client: string, peer: string, clusterFlags: readonly string[]): MemberProcess {
+    const name = nameOf(at);
+    const { wrapper = this.hosts[at]?.wrapper ?? [], quotaBytes = QUOTA_BYTES } = this.#options;
     const flags = [
       ...["--name", name, "--data-dir", join(this.directory, name), "--log-level", "error"],
       ...["--listen-client-urls", client, "--advertise-client-urls", client],
       ...["--listen-peer-urls", peer, "--initial-advertise-peer-urls", peer],
       ...["--quota-backend-bytes", String(quotaBytes), ...clusterFlags, ...this.#secureFlags()],
+      ...(this.#options.flags ?? []),
     ];
     return new MemberProcess({
       command: [...wrapper, ...serverCommand(this.kind), ...flags],
@@ -277,11 +312,10 @@ export class Cluster {
   /** Waits until every member serves and one of them leads. */
   async findLeader(): Promise<void> {
     const endMs = performance.now() + START_LIMIT_MS;
-    const scheme = this.certificates === null ? "http" : "https";
     while (performance.now() < endMs) {
       if (this.#children.some(({ exitStatus }) => typeof exitStatus?.code === "number")) break;
-      const states = this.#ports.map((port) =>
-        this.#fetch(`${scheme}://127.0.0.1:${port}`, "/v3/maintenance/status", {
+      const states = this.urls.map((url) =>
+        this.#fetch(url, "/v3/maintenance/status", {
           method: "POST",
           body: "{}",
         }).catch(() => null),

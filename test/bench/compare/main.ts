@@ -7,13 +7,19 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
 import { referenceProgram, repositoryDirectory } from "../../support/reference.ts";
+import { DEGRADED_SCENARIOS } from "./degraded/scenarios.ts";
+import { isolate } from "./degraded/system.ts";
 import { aboutRun, watchStealTime } from "./machine.ts";
-import { replaceGenerated, reportText, TABLE_HEAD, tableLines } from "./report.ts";
+import { degradedText, replaceGenerated, reportText, TABLE_HEAD, tableLines } from "./report.ts";
 import { type Result, type RunPlan, runAll } from "./run.ts";
 import { type Measurement, SCENARIOS } from "./workloads.ts";
 
 const PAGE = join(repositoryDirectory, "docs", "benchmarks.md");
-const NAMES = SCENARIOS.map(({ name }) => name);
+const ALL = [...SCENARIOS, ...DEGRADED_SCENARIOS];
+const [HEALTHY, DEGRADED, NAMES] = [SCENARIOS, DEGRADED_SCENARIOS, ALL].map((scenarios) =>
+  scenarios.map(({ name }) => name),
+);
+const IS_ROOT = process.getuid?.() === 0;
 const HELP = `npm run bench:compare -- [options]
 
 Runs the same work on etcd and on cairn in turns and compares them. Needs the reference programs: CAIRN_REFERENCE_DIR,
@@ -21,9 +27,13 @@ or npm run fetch-reference. The slow disk needs strace. A whole run takes about 
 and writes docs/benchmarks.md. A run with --quick or --only just prints its results. The scenario pods reads
 through RangeStream, or in pages if etcd is older than 3.7.
 
+The scenarios with degraded links and disks need root, and add about 10 minutes. --only degraded runs all of them, and
+writes their table.
+
   --quick       check that the benchmark works: one round, with a tenth of the durations and sizes
   --only NAMES  run only these scenarios, separated by commas:
-                ${NAMES.join(", ")}
+                ${HEALTHY.join(", ")}
+                degraded: ${DEGRADED.join(", ")}
   --rounds N    how often each measurement is repeated (3)
   --dir PATH    where the members have their data (a temporary folder)
 `;
@@ -44,13 +54,16 @@ function fail(why: string): never {
 }
 
 function planOf(): RunPlan {
-  const names = values.only?.split(",") ?? NAMES;
+  const names =
+    values.only?.split(",").flatMap((name) => (name === "degraded" ? DEGRADED : name)) ??
+    (IS_ROOT ? NAMES : HEALTHY);
   const unknown = names.find((name) => !NAMES.includes(name));
   if (unknown !== undefined) fail(`there is no scenario "${unknown}"; use ${NAMES.join(", ")}`);
-  const rounds = values.rounds ?? (values.quick ? "1" : "3");
+  const rounds =
+    values.rounds ?? (values.quick || names.every((name) => DEGRADED.includes(name)) ? "1" : "3");
   if (!/^[1-9][0-9]{0,3}$/.test(rounds)) fail("--rounds must be a whole number from 1 to 9999");
   return {
-    scenarios: SCENARIOS.filter(({ name }) => names.includes(name)),
+    scenarios: ALL.filter(({ name }) => names.includes(name)),
     rounds: Number(rounds),
     scale: values.quick ? 0.1 : 1,
     directory: values.dir,
@@ -61,6 +74,11 @@ async function main(): Promise<void> {
   if (values.help) return console.log(HELP);
   const plan = planOf();
   referenceProgram("etcd");
+  if (plan.scenarios.some(({ name }) => DEGRADED.includes(name))) {
+    if (!IS_ROOT) fail("the degraded scenarios need root");
+    isolate();
+  } else if (values.only === undefined)
+    console.log("The degraded scenarios are skipped, because they need root.");
   mkdirSync(plan.directory, { recursive: true });
   const about = aboutRun(plan);
   if (values.quick) console.log("All durations and sizes are a tenth of those that the rows name.");
@@ -80,10 +98,17 @@ async function main(): Promise<void> {
   });
   const steal = describeSteal();
   console.log(`\n${steal}`);
-  if (results.size > 0 && !values.quick && values.only === undefined) {
-    const text = reportText(`${about} ${steal}`, results);
-    writeFileSync(PAGE, replaceGenerated(readFileSync(PAGE, "utf8"), text));
+  const write = (text: string, command?: string): void => {
+    if (results.size === 0 || values.quick) return;
+    writeFileSync(PAGE, replaceGenerated(readFileSync(PAGE, "utf8"), text, command));
     console.log(`written: ${PAGE}`);
+  };
+  if (values.only === undefined) write(reportText(`${about} ${steal}`, results));
+  if (DEGRADED_SCENARIOS.every((scenario) => plan.scenarios.includes(scenario))) {
+    write(
+      degradedText(`${aboutRun({ ...plan, rounds: 1 })} ${steal}`, results),
+      "the degraded comparison",
+    );
   }
   if (failures > 0) fail(`${failures} measurements failed`);
 }

@@ -1,7 +1,8 @@
 import { expect, test } from "bun:test";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { replaceGenerated, reportText } from "./report.ts";
+import { DEGRADED_SCENARIOS } from "./degraded/scenarios.ts";
+import { degradedText, replaceGenerated, reportText } from "./report.ts";
 import { medians, summarize } from "./run.ts";
 import { SCENARIOS } from "./workloads.ts";
 
@@ -54,4 +55,14 @@ test("a run replaces the generated part of the page and nothing else", () => {
   expect(changed).toStartWith("# Benchmarks");
   expect(changed).toContain("from here -->\n\nnew\n\n<!--");
   expect(changed.endsWith(page.slice(page.indexOf("<!-- to here -->")))).toBe(true);
+});
+
+test("the degraded scenarios have their own table, which marks additional incidents", () => {
+  const page = readFileSync(join(import.meta.dir, "../../../docs/benchmarks.md"), "utf8");
+  const etcd = { seconds: 1, perSecond: 1, p99Ms: 1, elections: 0, lostLeases: 0 };
+  const result = summarize([etcd], [{ ...etcd, elections: 2 }]);
+  const text = degradedText("about", new Map([[DEGRADED_SCENARIOS[0].measurements[0], result]]));
+  const changed = replaceGenerated(page, text, "the degraded comparison");
+  expect(changed).toContain("| elections | 0 | 2 | **more** |\n|  | lost leases | 0 | 0 |  |");
+  expect(changed).toStartWith(page.slice(0, page.indexOf("<!-- to here -->")));
 });

@@ -1,8 +1,8 @@
 /** The generated part of docs/benchmarks.md: the headline table, the machine, and a table of all other rows. */
+import { DEGRADED_SCENARIOS } from "./degraded/scenarios.ts";
 import type { Result } from "./run.ts";
 import { type Measurement, type Row, SCENARIOS } from "./workloads.ts";
 
-const BEGIN = "<!-- npm run bench:compare writes from here -->";
 const END = "<!-- to here -->";
 
 export const TABLE_HEAD = "| load | figure | etcd | cairn | factor |\n|---|---|--:|--:|--:|";
@@ -16,6 +16,12 @@ export function reportText(about: string, results: ReadonlyMap<Measurement, Resu
     return [TABLE_HEAD, ...lines].join("\n");
   };
   return [table(true), about, "The same run also measured these loads:", table(false)].join("\n\n");
+}
+
+export function degradedText(about: string, results: ReadonlyMap<Measurement, Result>): string {
+  const measurements = DEGRADED_SCENARIOS.flatMap((scenario) => scenario.measurements);
+  const lines = measurements.flatMap((each) => tableLines(each, results.get(each)));
+  return [TABLE_HEAD, ...lines, "", about].join("\n");
 }
 
 /** A measurement without a result keeps its rows, so that a failure cannot hide a bad figure. */
@@ -41,7 +47,8 @@ export function figure(value: number, digits: number): string {
 }
 
 /** Returns how many times better cairn is, with the range of the rounds. The factor is bold if cairn is behind. */
-function factorOf(result: Result, { key, isRate }: Row): string {
+function factorOf(result: Result, { key, isRate, isCount }: Row): string {
+  if (isCount) return result.cairn[key]! > result.etcd[key]! ? "**more**" : "";
   const oriented = (ratio: number) => (isRate ? ratio : 1 / ratio);
   const factor = oriented(result.cairn[key]! / result.etcd[key]!);
   const range = result.spread[key]!.map(oriented).sort((a, b) => a - b);
@@ -53,9 +60,14 @@ function factorOf(result: Result, { key, isRate }: Row): string {
 }
 
 /** The page with a new generated part; what people wrote around it stays. */
-export function replaceGenerated(page: string, text: string): string {
-  const from = page.indexOf(BEGIN);
-  const to = page.indexOf(END);
-  if (from < 0 || to < from) throw new Error(`the page has no "${BEGIN}" before "${END}"`);
-  return `${page.slice(0, from + BEGIN.length)}\n\n${text}\n\n${page.slice(to)}`;
+export function replaceGenerated(
+  page: string,
+  text: string,
+  command = "npm run bench:compare",
+): string {
+  const begin = `<!-- ${command} writes from here -->`;
+  const from = page.indexOf(begin);
+  const to = page.indexOf(END, from);
+  if (from < 0 || to < 0) throw new Error(`the page has no "${begin}" before "${END}"`);
+  return `${page.slice(0, from + begin.length)}\n\n${text}\n\n${page.slice(to)}`;
 }

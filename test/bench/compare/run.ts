@@ -64,7 +64,7 @@ async function runScenario(
 
 async function withCluster<Value>(
   plan: RunPlan,
-  { members, wrapper, isMutualTls, prepare }: Scenario,
+  { members, wrapper, Host, flags, isMutualTls, prepare }: Scenario,
   kind: MemberKind,
   use: (cluster: Cluster) => Promise<Value>,
 ): Promise<Value> {
@@ -72,11 +72,17 @@ async function withCluster<Value>(
   let cluster: Cluster | null = null;
   try {
     const certificates = isMutualTls ? await writeCertificates(directory) : null;
-    cluster = await Cluster.start(kind, members, directory, certificates, { wrapper, isMutualTls });
+    cluster = await Cluster.start(kind, members, directory, certificates, {
+      wrapper,
+      Host,
+      flags,
+      isMutualTls,
+    });
     await prepare?.(cluster, plan.scale);
     return await use(cluster);
   } finally {
     await cluster?.stop();
+    cluster?.removeHosts();
     rmSync(directory, { recursive: true, force: true });
   }
 }

@@ -7,7 +7,7 @@ import {
 } from "../../../src/api/index.ts";
 import { utf8 } from "../../../src/base/bytes.ts";
 import { envelope, type RequestSource } from "../../../src/cli/bench/load/request-source.ts";
-import type { Cluster } from "./cluster.ts";
+import type { Cluster, ClusterOptions } from "./cluster.ts";
 import { controlPlane, MINUTES } from "./control-plane.ts";
 import { kubernetesNodes, lightPuts, warmUp } from "./everyday.ts";
 import * as large from "./large-values.ts";
@@ -34,6 +34,8 @@ export interface Row {
   readonly digits: number;
   /** Whether a higher figure is better. */
   readonly isRate?: boolean;
+  /** Whether the figure counts incidents, of which there are usually none, so that it has no factor. */
+  readonly isCount?: boolean;
   /** Whether the row belongs in the first table instead of the second. */
   readonly isHeadline?: boolean;
 }
@@ -46,7 +48,7 @@ export interface Measurement {
 }
 
 /** Measurements that share their clusters, in the order in which they run. */
-export interface Scenario {
+export interface Scenario extends Pick<ClusterOptions, "Host" | "flags"> {
   /** The name for --only. */
   readonly name: string;
   readonly members: number;

@@ -35,11 +35,11 @@ export interface SmallDisk {
 }
 
 /** An ext4 in a file beside `directory`, mounted there; null when this process may not mount. */
-export function mountSmallDisk(directory: string): SmallDisk | null {
+export function mountSmallDisk(directory: string, sizeBytes = diskBytes): SmallDisk | null {
   mkdirSync(directory, { recursive: true });
   const image = `${directory}.image`;
   closeSync(openSync(image, "w"));
-  truncateSync(image, diskBytes);
+  truncateSync(image, sizeBytes);
   const made =
     runs("mkfs.ext4", "-q", "-m", "0", image) && runs("mount", "-o", "loop", image, directory);
   if (!made) {

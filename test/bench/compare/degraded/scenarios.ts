@@ -1,0 +1,71 @@
+/** The scenarios that `--only degraded` selects. Each runs once, on a new cluster of three members. */
+import type { Measurement, Row, Scenario } from "../workloads.ts";
+import { CpuHost, NetworkHost, VolumeHost } from "./hosts.ts";
+import * as situations from "./situations.ts";
+
+const COMMON_ROWS: readonly Row[] = [
+  { key: "perSecond", unit: "operations per second", digits: 2, isRate: true },
+  { key: "p99Ms", unit: "p99 in ms", digits: 1 },
+  { key: "elections", unit: "elections", digits: 0, isCount: true },
+  { key: "lostLeases", unit: "lost leases", digits: 0, isCount: true },
+];
+const KEPT: Row = { key: "keptPercent", unit: "% of the healthy rate", digits: 0, isRate: true };
+
+function scenario(
+  name: string,
+  title: string,
+  measure: Measurement["measure"],
+  { row, ...options }: Partial<Scenario> & { row?: Row } = {},
+): Scenario {
+  const rows = row === undefined ? COMMON_ROWS : [row, ...COMMON_ROWS];
+  const measurements = [{ name: title, rows, measure }];
+  return { name, members: 3, isCold: true, hasOneRound: true, measurements, ...options };
+}
+
+export const DEGRADED_SCENARIOS: readonly Scenario[] = [
+  scenario("slow-join", "a new member at 20 Mbit/s, beside 600 puts/s", situations.newMember, {
+    Host: NetworkHost,
+    // With its own default, etcd 3.5 would still have the whole log, and would send no snapshot.
+    flags: ["--snapshot-count=10000"],
+    row: { key: "seconds", unit: "seconds to catch up", digits: 1 },
+  }),
+  scenario("slow-syncs", "every sync of every member takes 1.2 s", situations.allSlowDisks),
+  scenario("large-puts", "five puts of 1.4 MB at 10 Mbit/s", situations.largePuts, {
+    Host: NetworkHost,
+  }),
+  scenario("full-links", "puts of 500 kB at 10 Mbit/s", situations.fullLinks, {
+    Host: NetworkHost,
+  }),
+  scenario("cold-list", "a list of 50,000 keys after a reboot", situations.coldList, {
+    Host: VolumeHost,
+    row: { key: "seconds", unit: "seconds for the start and the list", digits: 1 },
+  }),
+  scenario("canceled-gets", "gets after a reboot and a canceled burst", situations.canceledGets, {
+    Host: VolumeHost,
+  }),
+  scenario("frozen-volume", "an idle leader on a frozen volume", situations.frozenVolume, {
+    Host: VolumeHost,
+  }),
+  scenario("tls-storm", "1,000 TLS clients connect at once", situations.tlsStorm, {
+    Host: CpuHost,
+    isMutualTls: true,
+  }),
+  scenario(
+    "leader-disk",
+    "the leader's syncs take 1.2 s",
+    situations.oneSlowMember("leader", "disk"),
+    { row: KEPT },
+  ),
+  scenario(
+    "follower-disk",
+    "one follower's syncs take 1.2 s",
+    situations.oneSlowMember("follower", "disk"),
+    { row: KEPT },
+  ),
+  scenario(
+    "follower-link",
+    "one follower has 1 Mbit/s",
+    situations.oneSlowMember("follower", "link"),
+    { Host: NetworkHost, row: KEPT },
+  ),
+];
