@@ -10,7 +10,7 @@ import { describeLong, longTest } from "../../support/long-test.ts";
 import { testWithProgram } from "../../support/other-program.ts";
 import { repositoryDirectory } from "../../support/reference.ts";
 import { until } from "../../support/until.ts";
-import { createProject, membersOf, startProgram } from "../../support/user-project.ts";
+import { createProject, membersOf, RUNTIME, startProgram } from "../../support/user-project.ts";
 import { BUCKET, startS3 } from "../archive/s3-server.ts";
 
 const RETENTION = "auto-compaction-retention";
@@ -254,7 +254,7 @@ describeLong("a bucket", () => {
         project,
         bucket,
         `${body}; await kv.close();`,
-        "node",
+        RUNTIME,
         s3.environment,
       );
       expect(await program.exited, program.errors).toBe(0);

@@ -1,5 +1,5 @@
 // What a program that embeds a member meets in cron jobs, services and containers.
-import { afterAll, beforeAll, expect, spyOn, test } from "bun:test";
+import { afterAll, beforeAll, describe, expect, spyOn, test } from "bun:test";
 import { getEventListeners } from "node:events";
 import { cpSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -7,6 +7,7 @@ import { CAIRN_VERSION } from "../../../src/base/version.ts";
 import { startMember } from "../../../src/client/embed/index.ts";
 import { open } from "../../../src/client/embed/main.ts";
 import { describeLong } from "../../support/long-test.ts";
+import { hasProgram } from "../../support/other-program.ts";
 import { until } from "../../support/until.ts";
 import { createProject, membersOf, startProgram } from "../../support/user-project.ts";
 
@@ -22,7 +23,9 @@ async function run(prefix, code) {
   return (await child.stdout.text()).trim();
 }
 
-describeLong("the life of an embedded member", () => {
+const describeOnNode = hasProgram("node") ? describeLong : describe.skip;
+
+describeOnNode("the life of an embedded member (needs Node)", () => {
   beforeAll(async () => {
     project = await createProject();
     warn = spyOn(console, "warn").mockImplementation(() => {});
