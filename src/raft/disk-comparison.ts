@@ -14,8 +14,8 @@ import type { Leader } from "./roles.ts";
  * member, and up to four on one that is syncing already and must begin a new segment.
  */
 const FASTER_FACTOR = 5;
-/** Weight of the previous latency at each measurement, so that disks that recover together cause no election. */
-const LATENCY_DECAY = 0.95;
+/** Maximum drop of the latency per measurement, so that disks that recover together cause no election. */
+const LATENCY_DECAY_TICKS = 0.5;
 /** Election timeouts after which followers that wait for a snapshot count as faster, because it needs this disk. */
 const SNAPSHOT_ELECTIONS = 10;
 
@@ -48,7 +48,7 @@ function measure(core: RaftCore, leader: Leader, ownTicks: number): void {
   if (others.waitingTicks === 0) {
     if (others.index === core.log.lastIndex) return;
     others.index = core.log.lastIndex;
-    others.latencyTicks *= LATENCY_DECAY;
+    others.latencyTicks -= LATENCY_DECAY_TICKS;
   }
   const isAcknowledged = isQuorumOfOthers(core, leader, ({ match }) => match >= others.index);
   others.waitingTicks = isAcknowledged ? 0 : others.waitingTicks + 1;

@@ -32,7 +32,7 @@ function ledCluster(syncTicks) {
 }
 
 describe("a leader with a slow disk", () => {
-  test.each(["6 6 6", "12 12 12", "30 25 20", "12 0 12", "12 0", "12 0 0 12 12"])(
+  test.each(["6 6 6", "12 12 12", "30 25 20", "45 40 40", "12 0 12", "12 0", "12 0 0 12 12"])(
     "stays with syncs of %s ticks, also when they recover",
     (text) => {
       const syncTicks = text.split(" ").map(Number);

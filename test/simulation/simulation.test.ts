@@ -7,6 +7,7 @@ import { hasLongTests, longTest } from "../support/long-test.ts";
 import { RUN_LIMITS } from "./run-limits.ts";
 import { runSeed } from "./sim-run.ts";
 import { SimWorld } from "./sim-world.ts";
+import { SLOW_FOCUSES } from "./slow/slowness.ts";
 
 const COUNT = Number(process.env.CAIRN_SIM_SEEDS ?? runs(20));
 const FOCUSED_RUNS = 10;
@@ -84,6 +85,12 @@ for (const focus of ["deadlines", "full"]) {
       count += focus === "full" ? compactions : checkedDeadlines;
     });
     expect(count).toBeGreaterThan(0);
+  });
+}
+
+for (const focus of SLOW_FOCUSES) {
+  longTest(`clusters make progress in runs with the focus ${focus}`, async () => {
+    forEachSeed(4, (seed) => expect(runSeed({ seed, focus }).violations).toEqual([]));
   });
 }
 

@@ -16,6 +16,7 @@ export type SlowFocus = (typeof SLOW_FOCUSES)[number];
 
 const WARM_UP_MS = 1000;
 const DURATION_MS = 8000;
+const SYNC_MS_MIN = 400;
 /** A write that begins a segment of the log takes three syncs, which must not exceed the request timeout. */
 const SYNC_MS_MAX = 1800;
 const LARGE_PUTS = 4;
@@ -52,7 +53,7 @@ export class Slowness {
     const all = this.#members;
     const allBut = (member) => all.filter((each) => each !== member);
     const slow = this.#random.pick([all, all, all, [follower], allBut(follower), allBut(leader)]);
-    this.#slowDown(slow, this.#between(300, SYNC_MS_MAX));
+    this.#slowDown(slow, this.#between(SYNC_MS_MIN, SYNC_MS_MAX));
     this.#check.demandService(DURATION_MS);
     this.#slowDown(slow, 0);
     this.#check.demandService(SYNC_MS_MAX);
@@ -72,7 +73,7 @@ export class Slowness {
   slowElection(leader: SimMember, follower: SimMember): void {
     const isEqual = this.#random.chance(0.7);
     const slow = this.#members.filter((each) => isEqual || each !== follower);
-    this.#slowDown(slow, this.#between(300, SYNC_MS_MAX));
+    this.#slowDown(slow, this.#between(SYNC_MS_MIN, SYNC_MS_MAX));
     this.#check.demandService(WARM_UP_MS);
     this.#load.leases.delete(leader);
     if (this.#random.chance(0.5)) leader.kill();
