@@ -105,6 +105,11 @@ export interface LogEntry {
 /** Receives every reply. Only the member `origin` has a caller that waits for it. */
 export type ReplySink = (requestId: number, kind: number, reply: Reply, origin: number) => void;
 
+type Kinds = typeof CommandKind;
+/** The kinds that a decoded command can have. The other two are decoded as the write that they contain. */
+type DecodedKind = Kinds[Exclude<keyof Kinds, "idempotentWrite" | "expiringWrite">];
+type AuthKind = Kinds[Extract<keyof Kinds, `auth${string}`>];
+
 interface UnfinishedEntry {
   readonly entry: LogEntry;
   readonly command: Command;
@@ -310,7 +315,8 @@ export class StateMachine {
       ? this.#etcd.refuse(command)
       : alarmGate(this.#parts.alarms, command);
     if (refused !== null) return refused;
-    switch (command.kind) {
+    const kind = command.kind as DecodedKind;
+    switch (kind) {
       case CommandKind.put:
         return this.#put(command);
       case CommandKind.deleteRange:
@@ -377,6 +383,8 @@ export class StateMachine {
           this.#beginSteps(entry, command, this.#roleDeleteSteps(command))
         );
       default:
+        // This fails to compile if a row of the command table has no case.
+        kind satisfies AuthKind;
         if (isAuthChange(command.kind)) return this.#changeAuth(command);
         // Guessing at a newer version's command would make this member's data differ.
         throw new NewerFormat(`the log, with its command of unknown kind ${command.kind},`);
