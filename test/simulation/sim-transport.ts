@@ -145,6 +145,15 @@ export class SimTransport implements PeerTransport {
     this.#outages.set(member, process.setTimer(waitMs, report));
   }
 
+  learnedPeers(): PeerAddress[] {
+    return [...this.#learned]
+      .filter(
+        (id) =>
+          !this.#peers.has(id) && !this.#removed.has(id) && !Number.isNaN(this.activeSinceMs(id)),
+      )
+      .map((id) => ({ id, peerUrls: [`http://${this.network.endpoint(id)!.name}.test:2380`] }));
+  }
+
   #knows(member: bigint): boolean {
     return this.#peers.has(member) || this.#learned.has(member);
   }

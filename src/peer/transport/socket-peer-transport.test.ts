@@ -307,6 +307,7 @@ describe("who is let in", () => {
     const [lagging, added] = [await start({ id: 1n }), await start({ id: 2n })];
     added.transport.setPeers([lagging.address]);
     await until(() => added.isConnectedTo(lagging) && lagging.isConnectedTo(added));
+    expect(lagging.transport.learnedPeers()).toEqual([added.address]);
     lagging.transport.send([lagging.beat(added.id, 3)]);
     await until(() => added.messages.length === 1);
     added.transport.setPeers([]);

@@ -108,3 +108,26 @@ test("a survivor of an earlier release causes only a warning", () =>
       `Warning: the log of ${current.name} is unknown`,
     );
   }));
+
+test("a survivor that joined while this member was down is compared", () => {
+  const script = async (stage) => {
+    const cluster = new Cluster(stage, {});
+    for (const machine of cluster.machines) machine.flags = { "strict-reconfig-check": false };
+    await cluster.start();
+    const outdated = cluster.follower;
+    const lost = cluster.machines.filter((machine) => machine !== outdated);
+    await cluster.stop([outdated]);
+    const added = await cluster.add();
+    cluster.site.deploy(added);
+    await cluster.until("the new member", () => added.instance?.isServing === true);
+    await cluster.write();
+    cluster.wipe(lost);
+    cluster.site.deploy(outdated);
+    await stage.sleep(10_000);
+    expect(outdated.instance.member.state.membership.count()).toBe(3);
+    expect(await response(cluster, outdated, RECOVERY_REJECTED)).toContain(
+      `Run this command on ${added.name} instead`,
+    );
+  };
+  expectNoViolation(runOnStage({ seed: testSeed }, (stage) => ({ run: () => script(stage) })));
+});
