@@ -307,6 +307,17 @@ concurrentLongTest("certificates and access", async () => {
   expect((await operator.report()).findings).toEqual([]);
 });
 
+concurrentLongTest("an empty root password", async () => {
+  await using cluster = await start(1, () => ["--bcrypt-cost=4"]);
+  const operator = new Operator(cluster);
+  await operator.do("cairn ctl user add root:; cairn ctl auth enable");
+  Object.assign(operator.environment, { ETCDCTL_USER: "root:", ETCDCTL_DIAL_TIMEOUT: "30s" });
+  const passwd = await operator.command(/empty password/, "cairn ctl user passwd");
+  await operator.do(`printf 'secret\\nsecret\\n' | ${passwd}`);
+  operator.environment.ETCDCTL_USER = "root:secret";
+  await operator.gone(/empty password|Authentication failed/);
+});
+
 describeLongWithReference("beside etcd", () => {
   longTest("a follower of etcd", async () => {
     await using cluster = await startEtcd(1, ["--strict-reconfig-check=false"]);
