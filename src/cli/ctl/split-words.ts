@@ -17,6 +17,7 @@ export function splitWords(line: string): string[] | null {
   for (let at = 0; at < line.length; ) {
     let length = 1;
     if (line[at] === '"') {
+      // A regular expression would silently fail to match a literal of many megabytes.
       const unquoted = goUnquote(line.slice(at));
       if (unquoted.kind === "bad") return null;
       if (unquoted.kind === "ok") {

@@ -98,8 +98,8 @@ test.each(["\u3000", "\u00a0", "\u202f", "\u2028", "\ufeff", "\v"])(
 );
 
 test("a quoted word of several megabytes stays one word", () => {
-  const lengths = splitWords(`put k "${"ab ".repeat(1_000_000)}"`).map(({ length }) => length);
-  expect(lengths.slice(0, 4)).toEqual([3, 1, 3_000_000]);
+  const lengths = splitWords(`put k "${"ab ".repeat(3_000_000)}"`).map(({ length }) => length);
+  expect(lengths.slice(0, 4)).toEqual([3, 1, 9_000_000]);
 });
 
 test("the properties of objects are neither targets nor operators", () => {
