@@ -53,7 +53,7 @@ const poll = setInterval(() => {
     isKilled = group.hasKilled();
     return;
   }
-  peakBytes = Math.max(peakBytes, member.residentBytes());
+  peakBytes = Math.max(peakBytes, member.anonymousBytes());
   if (peakBytes <= limitBytes) return;
   isKilled = true;
   void member.kill();

@@ -22,6 +22,8 @@ export const GARBAGE_BYTES_PER_UNIT = 2048;
  * pressure.
  */
 const COLLECTION_PAUSES = [0, 10, 1, 0] as const;
+/** The same near the limit of the control group, where no rejection slows the growth. */
+const GROUP_PAUSES = [10, 1, 0, 0] as const;
 /**
  * A collection takes longer the more it frees. Above a mark, it therefore runs after this much growth,
  * unless collections would take more than one part in GARBAGE_PAUSE of the time.
@@ -105,18 +107,18 @@ export class GarbageCollector {
   collectIfDue(bytes: number, own: MemoryMarks, inGroup: MemoryMarks): number {
     this.leftBytes = Math.min(this.leftBytes, bytes);
     // Other processes may fill the group for good, so only growth justifies a collection for it.
-    const helpsGroup = bytes >= inGroup.nearBytes && this.isWorthwhile(bytes, GARBAGE_BYTES_MAX);
+    const helpsGroup =
+      bytes >= inGroup.nearBytes &&
+      this.isWorthwhile(bytes, GARBAGE_BYTES_MAX, GROUP_PAUSES[inGroup.pressureOf(bytes)]);
     if (helpsGroup || this.#shouldCollect(bytes, own)) return this.collect();
     if (this.#hasGrown(bytes, own.limitBytes, inGroup.limitBytes)) this.#collectYoung();
     return bytes;
   }
 
   /** Returns whether the process has grown this much since the last collection, and that one is long enough ago. */
-  isWorthwhile(bytes: number, growthBytes: number): boolean {
+  isWorthwhile(bytes: number, growthBytes: number, pause: number = COLLECTION_PAUSES[1]): boolean {
     const sinceMs = this.#clock.monotonicMs() - this.#collectedMs;
-    return (
-      bytes - this.leftBytes >= growthBytes && sinceMs >= this.#collectionMs * COLLECTION_PAUSES[1]
-    );
+    return bytes - this.leftBytes >= growthBytes && sinceMs >= this.#collectionMs * pause;
   }
 
   /** Forces a collection and returns the memory that is left. */

@@ -230,7 +230,8 @@ export abstract class MemoryMonitor {
     const residentBytes = parts.memory.residentBytes();
     this.#group.update(residentBytes, nowMs);
     const bytes = collector.collectIfDue(residentBytes, marks, this.#group.marks);
-    if (marks.pressureOf(bytes) > 0 && bytes > this.#seenBytes) this.#lookSoon();
+    const isPressed = marks.pressureOf(bytes) > 0 || this.#group.marks.pressureOf(bytes) > 0;
+    if (isPressed && bytes > this.#seenBytes) this.#lookSoon();
     this.#seenBytes = bytes;
     // What came since the last collection may be garbage, which is no reason to reject requests.
     this.pressure = marks.pressureOf(collector.leftBytes);

@@ -87,7 +87,7 @@ export function divideMemory(
     ),
     watchQueueBytes: share("watchQueueBytes", WATCH_QUEUE_PART),
     // Smaller batches would save little memory and cost many syncs.
-    batchBytes: Math.max(MIB, share("batchBytes", BATCH_PART)),
+    batchBytes: Math.max(MIB, share("batchBytes", BATCH_PART, cacheDivisor)),
     recordCacheBytes: share("recordCacheBytes", RECORD_CACHE_PART, cacheDivisor),
     pageCachePart: 1 / cacheDivisor,
   };

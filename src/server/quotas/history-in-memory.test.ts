@@ -151,6 +151,7 @@ test("a full control group shrinks the caches and a long history, but rejects no
   expect(guard.refusedCount).toBe(0);
   expect(guard.shares).toEqual({
     ...shares,
+    batchBytes: MIB,
     pageCachePart: 1 / 16,
     recordCacheBytes: shares.recordCacheBytes / 16,
   });

@@ -57,7 +57,10 @@ export class HistoryInMemory {
     if (groupBytes === null) return false;
     const bytes = account.historyMemoryBytes();
     if (bytes < groupBytes * NOTABLE_FRACTION) return false;
-    return bytes >= this.#startBytes || clock.monotonicMs() >= this.#compactedMs + RELEASE_MS;
+    // A compaction removes half of the history. The next one waits for its effect, unless half of that is back.
+    return (
+      bytes >= this.#startBytes * (3 / 4) || clock.monotonicMs() >= this.#compactedMs + RELEASE_MS
+    );
   }
 
   #exceedsOwnLimit(): boolean {

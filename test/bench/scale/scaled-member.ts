@@ -16,7 +16,8 @@ export interface ScaledMember {
   readonly startMs: number;
   /** The processor time that all its threads took so far. */
   cpuMs(): number;
-  residentBytes(): number;
+  /** Memory that the kernel cannot drop. */
+  anonymousBytes(): number;
   residentMb(): string;
   /** What 500 puts a second take for some seconds, in milliseconds. */
   putsBeside(): Promise<{ p50: number; p99: number }>;
@@ -51,7 +52,7 @@ export async function startScaled(
     pid: child.pid,
     startMs: performance.now() - startedMs,
     cpuMs: () => cpuMs(child.pid),
-    residentBytes: () => residentBytes(child.pid),
+    anonymousBytes: () => residentBytes(child.pid, "RssAnon"),
     residentMb: () => `${Math.round(residentBytes(child.pid) / 1e6)} MB`,
     putsBeside: () => pacedPuts(ports.client),
     heavyPuts: () => bench(ports.client, ["--conns=8", "--clients=64", "--duration=60s"]),
@@ -74,9 +75,9 @@ function cpuMs(pid: number): number {
   return (Number(fields[11]) + Number(fields[12])) * CLOCK_TICK_MS;
 }
 
-function residentBytes(pid: number): number {
+function residentBytes(pid: number, field = "VmRSS"): number {
   const status = readFileSync(`/proc/${pid}/status`, "latin1");
-  return Number(/^VmRSS:\s+(\d+)/m.exec(status)![1]) * 1024;
+  return Number(new RegExp(`^${field}:\\s+(\\d+)`, "m").exec(status)![1]) * 1024;
 }
 
 function bench(port: number, flags: readonly string[]) {
