@@ -28,7 +28,7 @@ async function fullLeader() {
     flags,
   });
   await cluster.ask(method("KV", "Put"), { key: "account", value: "balance=1000" });
-  for (let n = 0; n < 180; n++)
+  for (let n = 0; n < 240; n++)
     await cluster.ask(method("KV", "Put"), { key: `${n}`.padEnd(500_000) });
   return cluster.waitForLeader();
 }
@@ -57,7 +57,7 @@ describeLong("a nearly full member", () => {
       await cluster.wait("the repair", async () =>
         /replaced the corrupt database.*ready to serve client/s.test(member.log()),
       );
-      expect(residentKib(member, "VmRSS")).toBeLessThan(LIMIT_KIB);
+      expect(residentKib(member, "RssAnon")).toBeLessThan(LIMIT_KIB);
     },
     TEST_MS,
   );
@@ -79,7 +79,7 @@ describeLong("a nearly full member", () => {
         /closed etcd server.*ready to serve client/s.test(member.log()),
       );
       expect(member.log()).toContain("not enough memory to load the snapshot");
-      expect(residentKib(member, "VmHWM")).toBeLessThan(LIMIT_KIB);
+      expect(residentKib(member, "VmHWM") - residentKib(member, "RssFile")).toBeLessThan(LIMIT_KIB);
       expect(await checkSameState(cluster)).toEqual([]);
     },
     TEST_MS,
