@@ -47,6 +47,9 @@ export interface MemberSample {
   readonly space: SpaceBreakdown;
   /** Whether the member rejects writes, because its disk is almost full. */
   readonly isDiskFull: boolean;
+  /** The disk of the database, followed by that of the log if it is another one. */
+  readonly disks: readonly DiskSample[];
+  readonly held: readonly HeldSpace[];
   /** Unix time at which the member last requested a compaction because it was full, or 0. */
   readonly compactedWhenFullSeconds: number;
   readonly compactionsWhenFullTotal: number;
@@ -299,4 +302,21 @@ export interface SnapshotTransferSample {
   readonly seconds: number;
   /** Number of consecutive transfers to the member that have failed. */
   readonly failures: number;
+}
+
+/** A file system of a member. Figures that it does not report are undefined. */
+export interface DiskSample {
+  readonly name: "database" | "log";
+  readonly isFull: boolean;
+  /** Includes the member's own reserve. */
+  readonly freeBytes: number | undefined;
+  readonly capacityBytes: number | undefined;
+  readonly freeInodes: number | undefined;
+}
+
+/** Space that a member keeps for somebody else. Several holders may hold the same bytes. */
+export interface HeldSpace {
+  readonly kind: "log" | "pages";
+  readonly holder: "peer" | "transfer" | "archive" | "max-wals";
+  readonly bytes: number;
 }

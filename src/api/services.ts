@@ -28,6 +28,8 @@ export interface HealthService {
   stalledDiskMs(): number;
   /** Returns whether the member rejects all writes because it has reached its memory limit. */
   isMemoryFull(): boolean;
+  /** Returns which disk is full, or null. */
+  fullDisk(): string | null;
   /** Makes a linearizable read. `done` gets null or the text of the error. */
   probeRead(serializable: boolean, done: (error: string | null) => void): void;
   versions(): { server: string; cluster: string; storage: string; cairn: string };

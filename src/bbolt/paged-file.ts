@@ -7,7 +7,7 @@
 import { assert, verify } from "../base/assert.ts";
 import { budget } from "../base/budget.ts";
 import type { DiskFile } from "../io/index.ts";
-import { DiskError, isNoSpace } from "../io/index.ts";
+import { type Allocate, DiskError, isNoSpace, preallocate } from "../io/index.ts";
 import { type CommitPlan, type CommitStep, commitSteps, STEP_BYTES_MAX } from "./commit-plan.ts";
 import type { RawReader } from "./freelist-page.ts";
 import { FLAG_LEAF, LONG_RUN_BYTES, NO_CHECKSUM, Page } from "./page.ts";
@@ -43,6 +43,7 @@ export class PagedFile implements PageSource {
   pageCount: number;
   /** Called for all corruption that is found, before it is thrown. */
   onDamage: (damage: TreeDamage) => void = () => {};
+  allocate: Allocate = preallocate;
   readonly #file: DiskFile;
   #cache: PageCache;
   #admission = new PageAdmission();
@@ -409,7 +410,7 @@ export class PagedFile implements PageSource {
       this.#file.preallocate(sizeBytes);
     } catch (error) {
       if (!isNoSpace(error)) throw error;
-      this.#file.preallocate(neededBytes);
+      this.allocate(this.#file, neededBytes);
       grown = neededBytes;
     }
     this.#sizeBytes = Math.max(this.#sizeBytes, grown);

@@ -7,7 +7,7 @@
  */
 import { assert } from "../base/assert.ts";
 import { runSteps, type Steps } from "../base/budget.ts";
-import type { DiskError, DiskFile } from "../io/index.ts";
+import type { Allocate, DiskError, DiskFile } from "../io/index.ts";
 import { type FreePages, loadFreelist } from "./free-pages.ts";
 import { Freelist } from "./freelist.ts";
 import { decodeMetaPage, EXTENSION_END, type Meta, NO_FREELIST } from "./meta.ts";
@@ -122,6 +122,10 @@ export class TreeFile {
   /** Sets the function that is called for all corruption that is found, before it is thrown. */
   watchDamage(onDamage: (damage: TreeDamage) => void): void {
     this.#file.onDamage = onDamage;
+  }
+
+  allocateWith(allocate: Allocate): void {
+    this.#file.allocate = allocate;
   }
 
   get path(): string {

@@ -12,9 +12,12 @@ import { RevisionRows } from "./revision-rows.ts";
 export class DatabaseSnapshot {
   /** Number of reads of the stream, which shows whether a transfer makes progress. */
   reads = 0;
+  /** Who reads it: a follower, a client's transfer, the archive, or a scan by the member itself. */
+  holder: "peer" | "transfer" | "archive" | "scan" = "transfer";
   /** Called after `revoke`. */
-  onRevoked: () => void = () => {};
-  #isRevoked = false;
+  onRevoked: (reason: string | undefined) => void = () => {};
+  /** Set by `revoke`. */
+  #revocation: DiskError | null = null;
   readonly #read: ReadTransaction;
   readonly #stream: SnapshotReader;
   readonly #path: string;
@@ -60,9 +63,7 @@ export class DatabaseSnapshot {
   }
 
   #beginRead(): void {
-    if (this.#isRevoked) {
-      throw new DiskError("read", this.#path, "ETIMEDOUT", "the transfer stalled and was ended");
-    }
+    if (this.#revocation !== null) throw this.#revocation;
     this.reads++;
   }
 
@@ -97,15 +98,16 @@ export class DatabaseSnapshot {
     return this.#read;
   }
 
-  /** Releases the state before its holder does. Further reads of the stream throw DiskError. */
-  revoke(): void {
+  /** Releases the state before its holder does, by default because it has stalled. Further reads throw DiskError. */
+  revoke(reason?: string): void {
     this.close();
-    this.#isRevoked = true;
-    this.onRevoked();
+    const outcome = reason === undefined ? "stalled and was ended" : `was ended, because ${reason}`;
+    this.#revocation = new DiskError("read", this.#path, "ETIMEDOUT", `the transfer ${outcome}`);
+    this.onRevoked(reason);
   }
 
   close(): void {
-    if (this.#isRevoked) return;
+    if (this.#revocation !== null) return;
     this.#read.close();
     this.#closed();
   }

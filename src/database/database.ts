@@ -16,7 +16,7 @@ import {
   TreeScrub,
   type WriteTransaction,
 } from "../bbolt/index.ts";
-import type { DiskError, DiskFile } from "../io/index.ts";
+import { type Allocate, type DiskError, type DiskFile, preallocate } from "../io/index.ts";
 import { BatchedBuckets } from "./batched-buckets.ts";
 import { bucketNameBytes } from "./buckets.ts";
 import { isCorruption } from "./database-damage.ts";
@@ -47,6 +47,7 @@ export class Database extends BatchedBuckets {
   #writesBeforeHold = 0;
   #isFrozen = false;
   #onDamage: (damage: TreeDamage) => void = () => {};
+  #allocate: Allocate = preallocate;
   #snapshots = 0;
   readonly #transfers = new Set<DatabaseSnapshot>();
   #cachePart = 1;
@@ -267,8 +268,8 @@ export class Database extends BatchedBuckets {
     return this.#snapshots;
   }
 
-  /** Opens a snapshot of the last committed state. A transfer may be revoked if it stalls, but a scan never is. */
-  openSnapshot(purpose: "transfer" | "scan" = "transfer"): DatabaseSnapshot {
+  /** Opens a snapshot of the last committed state. All but a scan may be revoked. */
+  openSnapshot(holder: DatabaseSnapshot["holder"] = "transfer"): DatabaseSnapshot {
     this.#snapshots++;
     const tree = this.tree;
     const read = tree.beginRead();
@@ -279,7 +280,8 @@ export class Database extends BatchedBuckets {
       // The file was replaced in the meantime, and this was its last reader.
       if (tree !== this.tree && tree.openReaders() === 0) tree.close();
     });
-    if (purpose === "transfer") this.#transfers.add(snapshot);
+    snapshot.holder = holder;
+    if (holder !== "scan") this.#transfers.add(snapshot);
     return snapshot;
   }
 
@@ -304,6 +306,7 @@ export class Database extends BatchedBuckets {
     this.tree.setLabel(previous.label());
     this.tree.scaleCache(this.#cachePart);
     this.tree.watchDamage(this.#onDamage);
+    this.tree.allocateWith(this.#allocate);
     if (previous.openReaders() === 0) previous.close();
   }
 
@@ -343,6 +346,12 @@ export class Database extends BatchedBuckets {
         return pass.rewrittenPages;
       },
     };
+  }
+
+  /** Sets the function that makes the file longer when a commit cannot do without that. */
+  allocateWith(allocate: Allocate): void {
+    this.#allocate = allocate;
+    this.tree.allocateWith(allocate);
   }
 
   /** Sets the function that is called for each corrupt page, before the error is thrown. */

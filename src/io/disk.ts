@@ -1,3 +1,5 @@
+import type { SpaceMeter } from "./disk-space.ts";
+
 /**
  * Port to the disk. Reads and writes are synchronous, because they use the system's cache and take
  * microseconds. Syncs take milliseconds and are asynchronous, with a synchronous form for tools and
@@ -15,8 +17,8 @@ export interface Disk {
   isMountOrLink(path: string): boolean;
   /** Returns the space that files in this directory can still take, or Infinity if that is unknown. */
   freeBytes(directory: string): number;
-  /** Returns the size of the file system, or 0 if that is unknown. */
-  capacityOf?(directory: string): number;
+  /** Absent for a disk without a size. */
+  readonly space?: SpaceMeter | undefined;
   /** Returns the names in a directory, sorted. */
   list(path: string): string[];
   /** Creates a directory and its missing parents with mode 0700, durably. */

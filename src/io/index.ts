@@ -14,6 +14,13 @@ export {
 } from "./directories.ts";
 export type { Disk, DiskFile, OpenOptions } from "./disk.ts";
 export { DiskError, isNoSpace } from "./disk.ts";
+export {
+  type Allocate,
+  type DiskSpace,
+  preallocate,
+  type SpaceMeter,
+  UNKNOWN_SPACE,
+} from "./disk-space.ts";
 export { GraceClock } from "./grace-clock.ts";
 export { leastFreeBytes } from "./least-free-bytes.ts";
 export type { LogFields, Logger, MakeFields } from "./logger.ts";

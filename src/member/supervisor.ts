@@ -103,8 +103,13 @@ export class Supervisor {
       isNoSpace(error) && !config["in-memory"];
     const fail = (error: Error): void =>
       isSurvivable(error) ? this.#abandon(pass, error) : this.#host.fail(error);
+    const host = {
+      ...this.#host,
+      fail,
+      isRestart: this.#host.isRestart === true || this.#hasServed,
+    };
     try {
-      const ending = await this.#runOnce(config, previous, { ...this.#host, fail }, pass);
+      const ending = await this.#runOnce(config, previous, host, pass);
       if (pass.refusal === null) return ending;
     } catch (error) {
       if (isSurvivable(error)) this.#abandon(pass, error);

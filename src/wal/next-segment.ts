@@ -7,7 +7,15 @@
  * If preparing fails, the file is removed, and another one is made later. The log fails only if it
  * needs the segment and the disk has no room even for a small one.
  */
-import { attempt, type Disk, type DiskError, type DiskFile, isNoSpace } from "../io/index.ts";
+import {
+  type Allocate,
+  attempt,
+  type Disk,
+  type DiskError,
+  type DiskFile,
+  isNoSpace,
+  preallocate,
+} from "../io/index.ts";
 import { PREPARED_FILE } from "./segment-name.ts";
 import { SEGMENT_BYTES_MIN } from "./segment-sizes.ts";
 
@@ -92,11 +100,13 @@ export class NextSegment {
    * Returns the prepared file, to which the caller writes the first batch. Throws DiskError if
    * there is no room for the smallest segment.
    */
-  take(): TakenSegment {
+  take(allocate: Allocate = preallocate): TakenSegment {
     const file = this.#opened();
     for (let bytes = this.#segmentBytes; ; ) {
       try {
-        file.preallocate(bytes); // where preparing did not come to its end
+        // Preparing may not have come to its end. Only the smallest segment is essential.
+        if (bytes > SEGMENT_BYTES_MIN) file.preallocate(bytes);
+        else allocate(file, bytes);
         this.#taken = true;
         return { file, bytes: Math.max(bytes, this.#preparedBytes) };
       } catch (error) {

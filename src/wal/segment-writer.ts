@@ -2,7 +2,7 @@
  * Writes batches and marks to the newest segment. The log syncs them, and waits for that before the
  * next write.
  */
-import type { Disk, DiskFile } from "../io/index.ts";
+import { type Allocate, type Disk, type DiskFile, preallocate } from "../io/index.ts";
 import type { BatchBuilder } from "./batch-builder.ts";
 import type { ChainState } from "./chain.ts";
 import { BATCH_HEADER_BYTES } from "./format.ts";
@@ -41,11 +41,16 @@ export class SegmentWriter {
   }
 
   /** Writes the batch with one call and empties the builder. Returns the number of bytes. */
-  writeBatch(builder: BatchBuilder, lastIndex: number, lastTerm: number): number {
+  writeBatch(
+    builder: BatchBuilder,
+    lastIndex: number,
+    lastTerm: number,
+    allocate: Allocate = preallocate,
+  ): number {
     const chain = this.chain;
     const end = chain.offset + builder.sealedBytes + BATCH_HEADER_BYTES;
     if (end > this.#fileBytes) {
-      this.file.preallocate(end);
+      allocate(this.file, end);
       this.#fileBytes = end;
     }
     const identity = builder.seal({

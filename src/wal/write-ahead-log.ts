@@ -12,7 +12,7 @@ import type { Steps } from "../base/budget.ts";
 import { encodeCbor } from "../base/cbor.ts";
 import type { Release } from "../base/releases.ts";
 import type { Clock, Disk } from "../io/index.ts";
-import { attempt, DiskError } from "../io/index.ts";
+import { type Allocate, attempt, DiskError, preallocate } from "../io/index.ts";
 import type { Entry, HardState } from "../raft/index.ts";
 import { BatchBuilder } from "./batch-builder.ts";
 import type { ChainState } from "./chain.ts";
@@ -69,13 +69,16 @@ interface Cut {
 type Activity = "idle" | "syncing" | "cutting" | "failed" | "closed";
 
 export class WriteAheadLog {
-  /** Called once, after the first failed write or sync. The owner ends the process. */
+  /** Called once, after the first failed write or sync. The owner ends the member. */
   onFailure: (error: DiskError) => void = (error) => {
     throw error;
   };
 
   /** Called after the log was closed, so that the owner can release its lock. */
   onClosed: () => void = () => {};
+
+  /** Allocates the space without which the log cannot continue. */
+  allocate: Allocate = preallocate;
 
   readonly #disk: Disk;
   readonly #directory: string;
@@ -300,7 +303,7 @@ export class WriteAheadLog {
     if (this.#activity !== "idle" || this.latestSegmentBytes <= bytesMin) return;
     this.#next.release();
     this.#next = this.#newNextSegment(bytesMin);
-    if (attempt(() => this.#next.take()) !== null) return;
+    if (attempt(() => this.#next.take(this.allocate)) !== null) return;
     this.#orFail(() => {
       const startMs = this.#nowMs();
       const { file, start, bytes } = this.#writeSegmentStart();
@@ -323,7 +326,7 @@ export class WriteAheadLog {
   leaveSegment(path: string, done: () => void): void {
     const isWritable = this.#activity === "idle" || this.#activity === "syncing";
     if (!isWritable || path !== this.#pathOf(this.#segments.latest)) return;
-    if (attempt(() => this.#next.take()) !== null) return;
+    if (attempt(() => this.#next.take(this.allocate)) !== null) return;
     this.#mustCut = true;
     this.append([], this.#hardState);
     this.flush(done);
@@ -370,7 +373,7 @@ export class WriteAheadLog {
     if (before !== "failed") {
       writer.file.syncNow();
       if (this.#builder.recordCount > 0) {
-        writer.writeBatch(this.#builder, this.#lastIndex, this.#lastTerm);
+        writer.writeBatch(this.#builder, this.#lastIndex, this.#lastTerm, this.allocate);
         writer.file.syncNow();
       }
       writer.writeMark(FLAG_MARK | FLAG_CLOSED);
@@ -403,7 +406,12 @@ export class WriteAheadLog {
   #startBatch(): void {
     const startMs = this.#nowMs();
     const after = this.#writer.chain.previous.lastIndex;
-    const bytes = this.#writer.writeBatch(this.#builder, this.#lastIndex, this.#lastTerm);
+    const bytes = this.#writer.writeBatch(
+      this.#builder,
+      this.#lastIndex,
+      this.#lastTerm,
+      this.allocate,
+    );
     this.#segments.resizeLatest(this.#writer.fileBytes);
     this.#restartPoint.noteBatch(this.#writer.file, this.#writer.chain, after);
     this.#writtenHardState = this.#hardState;
@@ -465,7 +473,7 @@ export class WriteAheadLog {
 
   #writeSegmentStart(): TakenSegment & { readonly start: SegmentStart } {
     const { chain } = this.#writer;
-    const { file, bytes } = this.#next.take();
+    const { file, bytes } = this.#next.take(this.allocate);
     this.#mustCut = false;
     const hardState = this.#writtenHardState;
     const start = encodeSegmentStart(chain.segment + 1, chain, this.#metadata, hardState, bytes);

@@ -88,7 +88,7 @@ const MEMBER_ROWS: readonly Row<MemberSample>[] = [
   [
     "cairn_disk_free_bytes",
     "gauge",
-    "Free disk space for the database or for the write-ahead log, whichever is less. Absent with --in-memory.",
+    "Free disk space for the database or for the write-ahead log, whichever is less, including the member's reserve. Absent with --in-memory.",
     (s) => s.diskFreeBytes,
   ],
   [
@@ -154,7 +154,7 @@ const MEMBER_ROWS: readonly Row<MemberSample>[] = [
   [
     "cairn_disk_full",
     "gauge",
-    "Whether the member is the only voter and rejects writes because its disk is almost full.",
+    "Whether the member's disk is almost full, or it rejects writes because no quorum has room.",
     (s) => +s.isDiskFull,
   ],
   [
@@ -431,6 +431,28 @@ function labelledFamilies(member: () => MemberSample, process: () => ProcessSamp
           labels: [name, stage],
           value: +enabled,
         })),
+    ),
+    gauge(
+      "cairn_disk_exhausted",
+      "Whether the disk of the database, or the separate disk of the log, is almost full.",
+      ["disk"],
+      () => member().disks.map(({ name, isFull }) => ({ labels: [name], value: +isFull })),
+    ),
+    gauge(
+      "cairn_disk_free_inodes",
+      "Number of files that can still be created on the disk. Absent if it is unknown.",
+      ["disk"],
+      () =>
+        member().disks.flatMap(({ name, freeInodes: value }) =>
+          value === undefined ? [] : [{ labels: [name], value }],
+        ),
+    ),
+    gauge(
+      "cairn_disk_held_bytes",
+      "Log and pages that are kept for a peer, a transfer, the archive or --max-wals=0. Holders may overlap.",
+      ["kind", "holder"],
+      () =>
+        member().held.map(({ kind, holder, bytes }) => ({ labels: [kind, holder], value: bytes })),
     ),
     gauge(
       "cairn_space_bytes",

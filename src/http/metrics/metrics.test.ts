@@ -155,8 +155,8 @@ test("only the listed labels exist, because anybody can read their values", () =
   );
   // A label that can hold a key, a user or an address must be hidden as `prefix` is.
   expect([...names].sort().join(" ")).toBe(
-    "From Local Reason Remote To action alarm_type cause client_api_version cluster_version " +
-      "grpc_code grpc_method grpc_service grpc_type kind name of op prefix result server_go_version " +
+    "From Local Reason Remote To action alarm_type cause client_api_version cluster_version disk " +
+      "grpc_code grpc_method grpc_service grpc_type holder kind name of op prefix result server_go_version " +
       "server_id server_version side stage status success type version",
   );
 });

@@ -99,12 +99,15 @@ async function healthReason(options: HealthOptions, query: URLSearchParams): Pro
   }
   const serializable = query.get("serializable") === "true";
   // A restart frees no memory, and the member must stay reachable for deletes and compactions. So
-  // /livez, /readyz and the forms of this page that liveness probes use ignore a full memory.
+  // /livez, /readyz and the forms of this page that liveness probes use ignore a full memory or disk.
   const ignoresMemory = serializable || excluded.includes("NOSPACE") || excluded.includes("MEMORY");
   if (!ignoresMemory && health.isMemoryFull()) {
     logger.warn("serving /health false; the memory limit is reached");
     return "MEMORY LIMIT: writes are rejected; delete keys and compact, or raise --memory-limit";
   }
+  const fullDisk = serializable || excluded.includes("NOSPACE") ? null : health.fullDisk();
+  if (fullDisk !== null)
+    return `DISK FULL: ${fullDisk}; delete keys and compact, or free disk space`;
   if (!serializable && !health.hasLeader()) {
     logger.warn("serving /health false; no leader");
     return "RAFT NO LEADER";

@@ -35,6 +35,8 @@ function sampleSource(): MetricsSource & { counts: Record<string, number> } {
         pinnedBytes: 5,
         logBytes: 6,
       },
+      disks: [{ name: "database", isFull: false, freeInodes: 1000 }],
+      held: [{ kind: "log", holder: "peer", bytes: 0 }],
       prefixQuotas: [
         { prefix: "/a", limitBytes: 900, usedBytes: 800, refusedTotal: 7 },
         { prefix: "/b", limitBytes: 0, usedBytes: 5, refusedTotal: 0 },

@@ -80,6 +80,7 @@ export class FakeServices {
         isLearner: () => this.learner,
         corruption: () => this.corruption,
         stalledDiskMs: () => this.stalledDiskMs,
+        fullDisk: () => null,
         isMemoryFull: () => this.memoryFull,
         probeRead: (serializable: boolean, done: (error: string | null) => void) =>
           done(serializable ? null : this.readError),

@@ -7,6 +7,7 @@ import { dirname, resolve, toNamespacedPath } from "node:path";
 import { budget } from "../../base/budget.ts";
 import type { Disk, DiskFile, OpenOptions } from "../disk.ts";
 import { DiskError } from "../disk.ts";
+import { BunSpaceMeter } from "./bun-space-meter.ts";
 import { closeWithoutWaiting, truncateInSteps, unlinkWithoutWaiting } from "./free-space.ts";
 import { libc } from "./libc.ts";
 import { isMountOrLink } from "./mount-or-link.ts";
@@ -86,6 +87,7 @@ export function directoriesBetween(highest: string, lowest: string): string[] {
 }
 
 export class BunDisk implements Disk {
+  readonly space = new BunSpaceMeter();
   readonly #withoutSync: boolean;
   readonly #keepsOwners: boolean;
   readonly #model: fs.Stats | undefined;
@@ -131,14 +133,7 @@ export class BunDisk implements Disk {
   }
 
   freeBytes(directory: string): number {
-    const { blocks, bavail, bsize } = attempt("statfs", directory, () => fs.statfsSync(directory));
-    // File systems without a fixed size report no blocks at all.
-    return blocks === 0 ? Number.POSITIVE_INFINITY : bavail * bsize;
-  }
-
-  capacityOf(directory: string): number {
-    const { blocks, bsize } = attempt("statfs", directory, () => fs.statfsSync(directory));
-    return blocks * bsize;
+    return this.space.read(directory).freeBytes;
   }
 
   list(path: string): string[] {

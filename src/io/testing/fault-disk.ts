@@ -7,7 +7,7 @@
  * operation the power goes (`crashAfter`), and with `crash(seed)` what is left.
  */
 import { attempt } from "../attempt.ts";
-import type { Disk, DiskFile, OpenOptions } from "../index.ts";
+import type { Disk, DiskFile, OpenOptions, SpaceMeter } from "../index.ts";
 import { DiskError } from "../index.ts";
 import { FaultFile } from "./fault-file.ts";
 import { DirectoryInode, FileInode, type Inode, type NameChange } from "./fault-inode.ts";
@@ -74,6 +74,19 @@ export class FaultDisk implements Disk {
   refuse: (operation: DiskOperation, path: string) => string | null = () => null;
   /** Files that were removed while they are open, with their former paths. They still take space. */
   readonly #unlinked = new Map<FileInode, string>();
+  readonly space: SpaceMeter = {
+    read: (directory) => {
+      const freeBytes = this.freeBytes(directory);
+      return {
+        freeBytes,
+        capacityBytes: 0,
+        freeInodes: Infinity,
+        canReserve: freeBytes < Infinity,
+      };
+    },
+    readInBackground: (directory, done) => done(this.space.read(directory)),
+    isShared: () => true,
+  };
   #root = new DirectoryInode();
   #nameChanges: NameChange[] = [];
   #faults: { fault: Fault; left: number }[] = [];
@@ -310,7 +323,8 @@ export class FaultDisk implements Disk {
     }
   }
 
-  freeBytes(): number {
+  freeBytes(_directory?: string): number {
+    if (this.capacityBytes === Number.POSITIVE_INFINITY) return this.capacityBytes;
     return Math.max(0, this.capacityBytes - this.usedBytes());
   }
 

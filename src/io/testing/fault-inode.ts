@@ -10,28 +10,28 @@ export class Content {
 
   write(position: number, bytes: Uint8Array): void {
     this.resize(Math.max(this.sizeBytes, position + bytes.length));
-    this.#bytes.set(bytes, position);
+    this.bytes().set(bytes, position);
   }
 
   resize(sizeBytes: number): void {
-    if (sizeBytes > this.#bytes.length) {
-      const grown = new Uint8Array(Math.max(sizeBytes, this.#bytes.length * 2));
-      grown.set(this.#bytes.subarray(0, this.sizeBytes));
-      this.#bytes = grown;
-    } else if (sizeBytes < this.sizeBytes) {
-      this.#bytes.fill(0, sizeBytes, this.sizeBytes);
-    }
+    this.#bytes.fill(0, sizeBytes, this.sizeBytes);
     this.sizeBytes = sizeBytes;
   }
 
+  /** Takes the memory only now, so that a file which is merely allocated costs none. */
   bytes(): Uint8Array {
+    if (this.sizeBytes > this.#bytes.length) {
+      const grown = new Uint8Array(Math.max(this.sizeBytes, this.#bytes.length * 2));
+      grown.set(this.#bytes);
+      this.#bytes = grown;
+    }
     return this.#bytes.subarray(0, this.sizeBytes);
   }
 
   /** Takes over other content. Reusing the memory is many times faster than a new copy. */
   assign(other: Content): void {
     this.resize(other.sizeBytes);
-    this.#bytes.set(other.bytes());
+    this.bytes().set(other.bytes());
   }
 }
 

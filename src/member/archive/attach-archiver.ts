@@ -143,7 +143,7 @@ export function attachArchiver(options: AttachOptions): AttachedArchiver {
   if (start.epoch !== null && start.started === undefined && needsArchive) {
     save(start.epoch, true);
   }
-  feed.keepFor(archiver);
+  feed.keepFor(archiver, start.instance.isSynced);
   feed.fenceBy(archiver, {
     async flushArchive() {
       // After a recovery from quorum loss, the archive still lists the old members, which prevents a takeover.

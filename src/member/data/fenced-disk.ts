@@ -21,7 +21,7 @@ export class FencedDisk {
       exists: (path) => disk.exists(path),
       isDirectory: (path) => disk.isDirectory(path),
       freeBytes: (directory) => disk.freeBytes(directory),
-      capacityOf: (directory) => disk.capacityOf?.(directory) ?? 0,
+      space: disk.space,
       isMountOrLink: (path) => disk.isMountOrLink(path),
       list: (path) => disk.list(path),
       makeDirectory: (path) => use().makeDirectory(path),

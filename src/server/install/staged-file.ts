@@ -20,7 +20,7 @@ export interface StagingDisk {
 
 /**
  * Throws DiskError unless the file at `path` can grow by `sizeBytes` and leave room for the log, because a
- * member exits if it cannot write. Code that produces a file of unknown size calls this repeatedly with 0.
+ * member stops if it cannot write. Code that produces a file of unknown size calls this repeatedly with 0.
  */
 export function checkSpace(staging: StagingDisk, path: string, sizeBytes: number): void {
   // A small database must still fit on a small disk, where the log's segments are small too.

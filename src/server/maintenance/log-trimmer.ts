@@ -12,7 +12,7 @@
  *
  * Segments that a past load has left are released when the load has fallen, at a defragmentation and at a stop.
  */
-import type { MemberInstruments } from "../../api/index.ts";
+import type { HeldSpace, MemberInstruments } from "../../api/index.ts";
 import type { Database } from "../../database/index.ts";
 import { type Clock, type Disk, DiskError, type Logger, type Timer } from "../../io/index.ts";
 import { hexId } from "../../state/cluster/index.ts";
@@ -23,7 +23,7 @@ import {
   type WriteAheadLog,
 } from "../../wal/index.ts";
 import type { DatabaseCommitter } from "../background/database-committer.ts";
-import { type LogReader, neededAfter } from "../replication/log-readers.ts";
+import { type LogHolder, type LogReader, neededAfter } from "../replication/log-readers.ts";
 
 export interface LogTrimmerParts {
   readonly disk: Disk;
@@ -87,6 +87,8 @@ export class LogTrimmer {
   #loadTimer: Timer | null = null;
   /** Callers of `shrink` that wait for the next snapshot. */
   readonly #shrinking: (() => void)[] = [];
+  /** Set during `release`. */
+  #revoked: readonly LogHolder[] | null = null;
   /** Continues a stop that has found a snapshot being saved. */
   #afterSave: (() => void) | null = null;
   #busy = false;
@@ -121,6 +123,41 @@ export class LogTrimmer {
     }
     this.#shrinking.push(done);
     this.onApplied();
+  }
+
+  /** Like `shrink`, for a full disk. It keeps nothing for these holders, nor for members that may return. */
+  release(revoked: readonly LogHolder[], done: () => void): void {
+    this.#revoked = revoked;
+    this.shrink(() => {
+      this.#revoked = null;
+      done();
+    });
+  }
+
+  /** Returns about how much `release` would free, or 0 if that is not worth it. */
+  releasableBytes(revoked: readonly LogHolder[]): number {
+    const bytes = this.#spareBytes(revoked);
+    return bytes < SNAPSHOT_BYTES_MIN ? 0 : bytes;
+  }
+
+  /** Returns whether the operator has chosen to keep log even on a full disk. */
+  mustKeepLog(): boolean {
+    const { limits, logReaders, wal } = this.#parts;
+    const after =
+      limits.walSegmentsMax === 0
+        ? 0
+        : neededAfter(logReaders.filter((each) => each.isEssential?.()));
+    return wal.bytesBetween(after, Infinity) >= SNAPSHOT_BYTES_MIN;
+  }
+
+  /** Returns the size of the completed segments that each holder keeps. */
+  held(): HeldSpace[] {
+    const { wal, limits, logReaders, appliedIndex } = this.#parts;
+    return (["peer", "archive", "max-wals"] as const).map((holder) => {
+      const readers = logReaders.filter((reader) => holderOf(reader) === holder);
+      const after = holder === "max-wals" && limits.walSegmentsMax === 0 ? 0 : neededAfter(readers);
+      return { kind: "log", holder, bytes: wal.bytesBetween(after, appliedIndex()) };
+    });
   }
 
   #watchLoad(): void {
@@ -177,7 +214,11 @@ export class LogTrimmer {
     const wasStopped = this.#stopped;
     committer.commit(() => {
       // After a stop has begun, only its own commits may follow.
-      if (limits.isCatchupAutomatic !== true || this.#stopped !== wasStopped) done();
+      if (
+        (limits.isCatchupAutomatic !== true && this.#revoked === null) ||
+        this.#stopped !== wasStopped
+      )
+        done();
       else {
         database.forceNextCommit();
         committer.commit(done);
@@ -257,28 +298,32 @@ export class LogTrimmer {
   }
 
   /** Returns about how much space a snapshot of the applied state would free if it also shrank the log. */
-  #spareBytes(): number {
+  #spareBytes(revoked: readonly LogHolder[] | null = this.#revoked): number {
     const { wal, limits, appliedIndex } = this.#parts;
     if (limits.walSegmentsMax === 0) return 0;
-    const latestBytes = this.#keepsForPeers() ? 0 : wal.latestSegmentBytes;
-    return wal.bytesBetween(0, this.#firstNeeded(appliedIndex()) - 1) + latestBytes;
+    const latestBytes = this.#keepsForPeers(revoked) ? 0 : wal.latestSegmentBytes;
+    return wal.bytesBetween(0, this.#firstNeeded(appliedIndex(), revoked) - 1) + latestBytes;
   }
 
-  #keepsForPeers(): boolean {
+  #keepsForPeers(revoked: readonly LogHolder[] | null = this.#revoked): boolean {
+    if (revoked !== null) return false;
     return this.#parts.limits.isCatchupAutomatic !== true || this.#parts.hasPeers();
   }
 
   /** Returns the first entry that the log must keep after a snapshot at `index`. */
-  #firstNeeded(index: number): number {
+  #firstNeeded(index: number, revoked: readonly LogHolder[] | null = this.#revoked): number {
     const { wal, database, limits, logReaders } = this.#parts;
-    let forPeers = this.#keepsForPeers() ? index - limits.catchupEntries : index + 1;
+    let forPeers = this.#keepsForPeers(revoked) ? index - limits.catchupEntries : index + 1;
     if (limits.isCatchupAutomatic === true) {
       // A follower that needs a snapshot is better than a full disk.
       const roomBytes = (this.#parts.freeBytes?.() ?? Infinity) + wal.sizeBytes;
       const keptBytes = Math.min(database.sizeBytes(), roomBytes * KEPT_DISK_FRACTION);
       forPeers = Math.max(forPeers, wal.startOfLast(keptBytes));
     }
-    return Math.max(0, Math.min(index + 1, forPeers, neededAfter(logReaders) + 1));
+    const readers = logReaders.filter(
+      (reader) => !revoked?.includes(holderOf(reader)) || reader.isEssential?.(),
+    );
+    return Math.max(0, Math.min(index + 1, forPeers, neededAfter(readers) + 1));
   }
 
   #saved(snapshot: RaftSnapshot, error: DiskError | null, shrinking: (() => void)[]): void {
@@ -324,4 +369,8 @@ export class LogTrimmer {
     }
     if (files.length > 0) logger.info("purged", { files });
   }
+}
+
+function holderOf({ holder = "peer" }: LogReader): LogHolder {
+  return holder;
 }

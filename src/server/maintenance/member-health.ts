@@ -16,6 +16,7 @@ export interface HealthParts {
   readonly serving: ServingState;
   readonly memberId: bigint;
   readonly stalledDiskMs: () => number;
+  readonly disks: { fullReason(): string | null };
   readonly memory: Pick<MemoryGuard, "isFull">;
 }
 
@@ -51,6 +52,10 @@ export class MemberHealth implements HealthService {
 
   isMemoryFull(): boolean {
     return this.#parts.memory.isFull();
+  }
+
+  fullDisk(): string | null {
+    return this.#parts.disks.fullReason();
   }
 
   probeRead(serializable: boolean, done: (error: string | null) => void): void {

@@ -57,6 +57,7 @@ export interface MaintenanceParts extends SnapshotStreamParts, DowngradeParts {
   readonly limits: { readonly quotaBytes: number };
   readonly divergence?: { statusError(): string | null };
   readonly corruption: { readonly rejection: { readonly message: string } | null };
+  readonly disks?: { fullReason(): string | null };
   readonly defragmenter: Defragmenter;
   readonly memberId: bigint;
   /** Returns the expiry dates of certificates and the like. */
@@ -113,6 +114,8 @@ export class MemberMaintenance implements MaintenanceService {
     if (rejection !== null) errors.push(rejection.message);
     const divergence = this.#parts.divergence?.statusError();
     if (divergence) errors.push(divergence);
+    const fullDisk = this.#parts.disks?.fullReason();
+    if (fullDisk) errors.push(`etcdserver: ${fullDisk}`);
     call.succeed({
       header: headers.header(store.revision()),
       version: ETCD_VERSION,

@@ -19,10 +19,7 @@ import type { DatabaseCommitter } from "../background/database-committer.ts";
 
 const BLOB_BYTES = 32 * 1024;
 
-const errStalled = new EtcdError(
-  GrpcCode.Aborted,
-  "etcdserver: the snapshot was ended, because the client stopped reading it while the database file kept growing",
-);
+const STALLED = "the client stopped reading it while the database file kept growing";
 
 export interface SnapshotStreamParts {
   readonly database: Database;
@@ -88,9 +85,11 @@ class SnapshotStreaming {
     this.#digest = parts.newDigest("sha256");
     this.#startMs = parts.clock.monotonicMs();
     call.onAbort(() => this.#close());
-    this.#snapshot.onRevoked = () => {
+    this.#snapshot.onRevoked = (reason = STALLED) => {
       this.#close();
-      call.fail(errStalled);
+      call.fail(
+        new EtcdError(GrpcCode.Aborted, `etcdserver: the snapshot was ended, because ${reason}`),
+      );
     };
   }
 

@@ -1,57 +1,79 @@
-/** Caches the free space of the member's disks, and reads it again as time passes and as the log is written. */
-import { attempt, type Clock, type Disk, leastFreeBytes } from "../../io/index.ts";
+/** The volumes of the database and the log, and the age of their latest reading. */
+import type { Database } from "../../database/index.ts";
+import type { Clock, Disk } from "../../io/index.ts";
+import type { WriteAheadLog } from "../../wal/index.ts";
+import { Volume } from "./volume.ts";
 
 export interface FreeSpaceParts {
   readonly disk: Disk;
   readonly clock: Clock;
-  readonly wal: { readonly writtenBytes: number };
+  readonly database: Database;
+  readonly wal: WriteAheadLog;
   readonly databaseDirectory: string;
   readonly logDirectory: string;
 }
 
-/** Maximum age of a reading, because other programs use the disk too. */
+/** Maximum age of a reading that admits a write, because other programs use the disk too. */
 const AGE_MS_MAX = 100;
-/** A reading is also outdated once this fraction of the free space has been written to the log. */
-const WRITTEN_FRACTION = 1 / 64;
-/** Two readings that differ by less than this are treated as those of one disk. */
-const SAME_DISK_BYTES = 1 << 20;
+/** A reading is also outdated once this much has been written. */
+export const UNMEASURED_BYTES_MAX: number = 512 * 1024;
 
 export class FreeSpace {
-  /** Free space on the disk of the database. Infinity if it is unlimited or unknown. */
-  databaseBytes = Number.POSITIVE_INFINITY;
-  /** Free space on the disk of the log if that is another disk, and otherwise Infinity. */
-  separateLogBytes = Number.POSITIVE_INFINITY;
-  /** Size of the database's disk, or 0 if it is unknown. */
-  capacityBytes = 0;
+  readonly database: Volume;
+  /** The same object as `database`, unless the log is on another file system. */
+  readonly log: Volume;
+  readonly volumes: readonly Volume[];
   readonly #parts: FreeSpaceParts;
-  #nextMs = Number.NEGATIVE_INFINITY;
-  #nextWrittenBytes = 0;
+  #measuredMs = Number.NEGATIVE_INFINITY;
+  #measuredWrittenBytes = 0;
 
   constructor(parts: FreeSpaceParts) {
+    const { disk, clock, database, wal, databaseDirectory, logDirectory } = parts;
     this.#parts = parts;
+    const isShared = disk.space?.isShared(databaseDirectory, logDirectory) ?? true;
+    const ownBytes = (): number => database.fileBytes() + (isShared ? wal.sizeBytes : 0);
+    this.database = new Volume("database", databaseDirectory, { disk, clock, ownBytes });
+    this.log = isShared
+      ? this.database
+      : new Volume("log", logDirectory, { disk, clock, ownBytes: () => wal.sizeBytes });
+    this.volumes = isShared ? [this.database] : [this.database, this.log];
+    database.allocateWith(this.database.allocate);
+    wal.allocate = this.log.allocate;
+  }
+
+  /** Frees the reserves, which leaves room for the last commit. */
+  stop(): void {
+    for (const volume of this.volumes) volume.close();
   }
 
   leastBytes(): number {
-    return Math.min(this.databaseBytes, this.separateLogBytes);
+    return Math.min(this.database.availableBytes, this.log.availableBytes);
   }
 
   isOutdated(): boolean {
-    const { clock, wal } = this.#parts;
-    return wal.writtenBytes > this.#nextWrittenBytes || clock.monotonicMs() >= this.#nextMs;
+    return this.hasLogGrown() || this.#parts.clock.monotonicMs() >= this.#measuredMs + AGE_MS_MAX;
   }
 
-  read(): void {
-    const { disk, clock, wal, databaseDirectory, logDirectory } = this.#parts;
-    const freeIn = (directory: string): number =>
-      leastFreeBytes(disk, [directory]) ?? Number.POSITIVE_INFINITY;
-    this.databaseBytes = freeIn(databaseDirectory);
-    attempt(() => {
-      this.capacityBytes = disk.capacityOf?.(databaseDirectory) ?? 0;
-    });
-    const logBytes = freeIn(logDirectory);
-    const isSeparate = Math.abs(logBytes - this.databaseBytes) > SAME_DISK_BYTES;
-    this.separateLogBytes = isSeparate ? logBytes : Number.POSITIVE_INFINITY;
-    this.#nextMs = clock.monotonicMs() + AGE_MS_MAX;
-    this.#nextWrittenBytes = wal.writtenBytes + this.leastBytes() * WRITTEN_FRACTION;
+  hasLogGrown(): boolean {
+    return this.#parts.wal.writtenBytes > this.#measuredWrittenBytes + UNMEASURED_BYTES_MAX;
+  }
+
+  /** Reads the free space, and adjusts the reserves. */
+  measure(reserveBytesOf: (volume: Volume) => number): void {
+    for (const volume of this.volumes) volume.measure(reserveBytesOf(volume));
+    this.#measuredMs = this.#parts.clock.monotonicMs();
+    this.#measuredWrittenBytes = this.#parts.wal.writtenBytes;
+  }
+
+  /** Reads the free space on another thread. A reading that `measure` has overtaken is dropped. */
+  readInBackground(done: () => void): void {
+    const measuredMs = this.#measuredMs;
+    let pending = this.volumes.length;
+    for (const volume of this.volumes) {
+      this.#parts.disk.space?.readInBackground(volume.directory, (space) => {
+        if (this.#measuredMs === measuredMs) volume.note(space);
+        if (--pending === 0) done();
+      });
+    }
   }
 }

@@ -45,7 +45,7 @@ test("history does not fill the room that an overshoot has added to the file", (
   const sizes = { fileBytes: 10, usedBytes: 5 };
   const onDisk = new HistoryOnDisk({
     account: {
-      freeDiskBytes: () => 90 - sizes.fileBytes,
+      usableDiskBytes: () => 90,
       isDiskCrowded: () => false,
       usedBytes: () => sizes.usedBytes,
       use: () => ({ historyBytes: sizes.usedBytes - 1 }),
@@ -85,7 +85,7 @@ test.each([true, false])(
       for (const call of calls) error = errorOf(world, call) ?? error;
     }
     expect(error).toBe(errDiskFull);
-    expect(world.member.parts.reclaimer.isDiskFull()).toBe(true);
+    expect(world.member.edge.sample().isDiskFull).toBe(true);
     expect(fileBytes(world)).toBeGreaterThan(DISK_BYTES / 2);
     world.stop();
     world.start();
@@ -95,14 +95,16 @@ test.each([true, false])(
       errorOf(world, send(world, "compact", { revision: world.member.state.store.revision() }));
     }
     overwrite(world, 3);
-    expect([world.member.parts.reclaimer.isDiskFull(), world.failures]).toEqual([false, []]);
+    expect([world.member.edge.sample().isDiskFull, world.failures]).toEqual([false, []]);
   },
 );
 
 test("a single voter keeps its history if compacting all of it could not make room", () => {
   const world = start();
   overwrite(world, 4);
+  world.stop();
   world.disk.capacityBytes = world.disk.usedBytes() + (1 << 20);
+  world.start();
   world.run(1000);
   expect(fill(world, () => "key")).toBe(errDiskFull);
   expect(world.member.state.store.compactRevision()).toBe(-1);
@@ -114,10 +116,12 @@ test("a single voter keeps its history if compacting all of it could not make ro
 test("a disk counts as crowded only if other files take most of it", () => {
   const world = start({ compactsWhenFull: false });
   const { account } = world.member.parts;
-  world.disk.capacityOf = () => DISK_BYTES;
+  const { read } = world.disk.space;
+  let capacityBytes = DISK_BYTES;
+  world.disk.space.read = () => Object.assign(read(), { capacityBytes });
   expect(fill(world, () => "key", VALUE)).toBe(errDiskFull);
   expect(account.isDiskCrowded()).toBe(false);
-  world.disk.capacityOf = () => 3 * DISK_BYTES;
+  capacityBytes = 3 * DISK_BYTES;
   account.measureDisk();
   expect(account.isDiskCrowded()).toBe(true);
 });
@@ -131,7 +135,7 @@ test.each([
   (isCrowded, isDispensable, givesWay) => {
     const onDisk = new HistoryOnDisk({
       account: {
-        freeDiskBytes: () => 20,
+        usableDiskBytes: () => 120,
         isDiskCrowded: () => isCrowded,
         usedBytes: () => 100,
         pendingBytes: () => 0,

@@ -1,9 +1,9 @@
 /**
- * Decides when history must give way to the disk. It may grow the file to a third of the sum of the file's size and the
- * free space, which leaves room for a restore test or a received snapshot. Live data may grow the file beyond that.
+ * Decides when history must give way to the disk. It may grow the file to a third of the space that the member can
+ * use, which leaves room for a restore test or a received snapshot. Live data may grow the file beyond that.
  *
  * If other files fill the disk of a follower that the cluster can spare, its history is not compacted for that disk,
- * because all members would lose it. The follower then exits when the disk is full.
+ * because all members would lose it.
  */
 import type { Database } from "../../database/index.ts";
 import type { SpaceAccount } from "./space-account.ts";
@@ -76,8 +76,7 @@ export class HistoryOnDisk {
   }
 
   #limitBytes(): number {
-    const { account, database } = this.#parts;
-    return (database.fileBytes() + account.freeDiskBytes()) * DISK_FRACTION;
+    return this.#parts.account.usableDiskBytes() * DISK_FRACTION;
   }
 
   /** Returns the size up to which history may fill the database. */

@@ -11,6 +11,7 @@ import { ROW_OVERHEAD_BYTES, type Store } from "../../mvcc/index.ts";
 import { SEGMENT_DISK_SHARE } from "../../wal/index.ts";
 import type { FreeSpace } from "./free-space.ts";
 import { HistoryLedger } from "./history-ledger.ts";
+import type { Volume } from "./volume.ts";
 
 export interface SpaceLimits {
   /** Infinity for none. */
@@ -21,7 +22,9 @@ export interface SpaceLimits {
 export interface SpaceAccountParts {
   readonly store: Store;
   readonly database: Database;
-  readonly leases: { count(): number };
+  readonly leases: { count(): number; deadlineCount(): number };
+  /** Returns the size of the entries that have not been applied yet. */
+  readonly unappliedBytes: () => number;
   readonly wal: { readonly sizeBytes: number; readonly segmentBytesMax: number };
   readonly free: FreeSpace;
   readonly limits: SpaceLimits;
@@ -32,12 +35,12 @@ export interface SpaceAccountParts {
 const LEASE_BYTES = 80;
 /** Maximum ratio of the size of pages to the size of the rows that were written to them. */
 const PAGE_RATIO_MAX = 1.25;
-/** Disk space for a start, and for the pages that the commits of a compaction copy. */
-const RESERVE_BYTES = 4 << 20;
+/** Disk space for the last admitted write, for the log between two trims, and for the pages that commits copy. */
+const RESERVE_BYTES = 5 << 20;
+/** Size of the row that records the deadline of a deleted key, in pages that are half full. */
+const DEADLINE_ROW_BYTES = 100;
 /** Disk space for each byte of a write: its log entry, its row and the reserve for deleting it. */
-const DISK_BYTES_PER_BYTE = 3;
-/** With more room on the disk than this, the limits on pending proposals keep them from filling it. */
-const AMPLE_DISK_BYTES = 4 * 2 ** 30;
+export const DISK_BYTES_PER_BYTE = 3;
 
 export class SpaceAccount {
   readonly limits: SpaceLimits;
@@ -46,11 +49,8 @@ export class SpaceAccount {
   pendingRewriteBytes = 0;
   readonly #parts: SpaceAccountParts;
   #tombstones = { revision: 0, bytes: 0 };
-  #diskRoomBytes = Number.POSITIVE_INFINITY;
   /** Size of the pending writes that count against the disk. */
   #pendingBytes = 0;
-  /** Size of the writes that `#diskRoomBytes` does not reflect yet. */
-  #unmeasuredBytes = 0;
 
   constructor(parts: SpaceAccountParts) {
     this.#parts = parts;
@@ -66,7 +66,6 @@ export class SpaceAccount {
 
   onApplied(): void {
     this.history.update();
-    if (this.#parts.free.isOutdated()) this.measureDisk();
   }
 
   /** Returns the size of the database without its free pages, including the rows that are not committed yet. */
@@ -123,54 +122,63 @@ export class SpaceAccount {
     this.#tombstones = { revision, bytes };
   }
 
-  /** Returns the free space on the database's disk. */
-  freeDiskBytes(): number {
-    return this.#parts.free.databaseBytes;
+  /** Returns the space that the database could take if the log on its disk took none. */
+  usableDiskBytes(): number {
+    const { database, wal, free } = this.#parts;
+    const logBytes = free.log === free.database ? wal.sizeBytes : 0;
+    return free.database.availableBytes + database.fileBytes() + logBytes;
   }
 
-  /** Returns the disk space that the member needs in order to start and to compact. */
-  #diskReserveBytes(): number {
-    const { database, wal } = this.#parts;
-    const segmentBytes = (this.freeDiskBytes() + wal.sizeBytes) * SEGMENT_DISK_SHARE;
-    return RESERVE_BYTES + database.growthStepBytes() + Math.min(wal.segmentBytesMax, segmentBytes);
+  /** Returns whether other files take most of the database's disk. */
+  isDiskCrowded(): boolean {
+    const { reported, isOverstated } = this.#parts.free.database;
+    return !isOverstated && this.usableDiskBytes() < reported.capacityBytes / 2;
   }
 
-  /** Returns the disk space that is left after the reserve and the tombstones of all keys. It may be negative. */
+  /** Returns the space that the fuller disk has left for growing writes. It may be negative. */
   diskRoomBytes(): number {
-    return this.#diskRoomBytes;
+    const { database, log } = this.#parts.free;
+    return Math.min(database.roomBytes, log.roomBytes);
   }
 
-  /** Returns whether a write and the pending ones leave the reserve free. */
-  fitsDisk(bytes: number): boolean {
-    const { free } = this.#parts;
-    if (free.isOutdated()) this.measureDisk();
-    const roomBytes = Math.min(this.#diskRoomBytes, free.separateLogBytes - RESERVE_BYTES);
-    return (this.#unmeasuredBytes + bytes) * DISK_BYTES_PER_BYTE <= roomBytes;
+  /** Returns the most that the entries in the log will still add to the database file. */
+  inFlightBytes(): number {
+    const { database, unappliedBytes } = this.#parts;
+    return (database.volatileBytes() + unappliedBytes()) * PAGE_RATIO_MAX;
   }
 
-  /** Returns by how much the database must shrink for one write to fit the disk, or Infinity if that cannot help. */
-  diskShortfallBytes(bytes: number): number {
-    const neededBytes = bytes * DISK_BYTES_PER_BYTE;
-    const lacksLogSpace = neededBytes > this.#parts.free.separateLogBytes - RESERVE_BYTES;
-    return lacksLogSpace
-      ? Number.POSITIVE_INFINITY
-      : Math.max(0, neededBytes - this.#diskRoomBytes);
-  }
-
+  /** Reads the free space. The reserves also cover the admitted writes, in case the file system reports too much. */
   measureDisk(): void {
-    const { free, database, store } = this.#parts;
-    free.read();
-    const allocatedBytes = Math.max(0, database.fileBytes() - database.sizeBytes());
-    const tombstoneBytes = store.recordSizes().keyBytes + store.keyCount() * ROW_OVERHEAD_BYTES;
-    const futureBytes = (database.volatileBytes() + tombstoneBytes) * PAGE_RATIO_MAX;
-    this.#diskRoomBytes =
-      free.databaseBytes + allocatedBytes - futureBytes - this.#diskReserveBytes();
-    this.#unmeasuredBytes = this.#pendingBytes;
+    const admittedBytes = this.inFlightBytes() + this.#pendingBytes * PAGE_RATIO_MAX;
+    this.#parts.free.measure((volume) => this.#reserveBytes(volume) + admittedBytes);
+    this.updateDiskRoom();
   }
 
-  /** Returns whether pending writes must be reserved, because together they could fill the disk. */
-  isDiskTight(): boolean {
-    return Math.min(this.#diskRoomBytes, this.#parts.free.separateLogBytes) < AMPLE_DISK_BYTES;
+  /** Computes the room of each volume from its latest reading. */
+  updateDiskRoom(): void {
+    const { free, database, wal } = this.#parts;
+    for (const volume of free.volumes)
+      volume.roomBytes = volume.availableBytes - this.#reserveBytes(volume);
+    // Both files grow in steps, and neither can use what the other has allocated in advance.
+    const segmentBytes =
+      (Math.max(0, free.log.roomBytes) + RESERVE_BYTES + wal.sizeBytes) * SEGMENT_DISK_SHARE;
+    free.log.roomBytes -= Math.min(wal.segmentBytesMax, segmentBytes);
+    const allocatedBytes = Math.max(0, database.fileBytes() - database.sizeBytes());
+    free.database.roomBytes -= Math.max(
+      0,
+      database.growthStepBytes() + this.inFlightBytes() - allocatedBytes,
+    );
+  }
+
+  /** Returns the space that a volume needs so that every key can be deleted and compacted. */
+  #reserveBytes(volume: Volume): number {
+    const { free, store, leases } = this.#parts;
+    if (volume !== free.database) return RESERVE_BYTES;
+    const tombstoneBytes = store.recordSizes().keyBytes + store.keyCount() * ROW_OVERHEAD_BYTES;
+    // A large deletion copies the pages of leases at each spill, and two copies exist at a time.
+    const leaseBytes =
+      leases.deadlineCount() * DEADLINE_ROW_BYTES + 2 * leases.count() * LEASE_BYTES;
+    return RESERVE_BYTES + tombstoneBytes * PAGE_RATIO_MAX + leaseBytes;
   }
 
   /** Returns the size of the reserved writes that have not been applied yet. */
@@ -178,26 +186,9 @@ export class SpaceAccount {
     return this.#pendingBytes;
   }
 
-  /** Returns whether less than the reserve is free. */
-  isDiskExhausted(): boolean {
-    return this.freeDiskBytes() < this.#diskReserveBytes();
-  }
-
-  /** Returns whether other files take most of the disk. */
-  isDiskCrowded(): boolean {
-    return this.#usableDiskBytes() < this.#parts.free.capacityBytes / 2;
-  }
-
-  #usableDiskBytes(): number {
-    const { database, wal, free } = this.#parts;
-    const logBytes = Number.isFinite(free.separateLogBytes) ? 0 : wal.sizeBytes;
-    return free.databaseBytes + database.fileBytes() + logBytes;
-  }
-
   /** Counts an admitted write until `release`, so that its space is not granted twice. */
   reserve(bytes: number, rewrittenBytes: number): void {
     this.#pendingBytes += bytes;
-    this.#unmeasuredBytes += bytes;
     this.pendingRewriteBytes += rewrittenBytes;
   }
 

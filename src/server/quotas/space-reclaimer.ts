@@ -17,8 +17,10 @@ import { CommandKind } from "../../state/machine/index.ts";
 import type { DatabaseCommitter } from "../background/database-committer.ts";
 import type { Reads } from "../replication/reads.ts";
 import type { Proposer } from "../requests/proposer.ts";
+import type { DiskGuard } from "./disk-guard.ts";
 import type { HistoryInMemory } from "./history-in-memory.ts";
 import type { HistoryOnDisk } from "./history-on-disk.ts";
+import { DiskState } from "./peer-disks.ts";
 import type { SpaceAccount } from "./space-account.ts";
 import type { SpaceAlarm } from "./space-alarm.ts";
 import type { StalledReaders } from "./stalled-readers.ts";
@@ -29,8 +31,7 @@ export interface SpaceReclaimerParts {
   readonly database: Database;
   readonly committer: DatabaseCommitter;
   readonly compactor: { hurry(): void };
-  readonly defragmenter: { run(done: () => void): void };
-  readonly logTrimmer: { isPending(): boolean };
+  readonly disks: DiskGuard;
   readonly account: SpaceAccount;
   readonly alarm: SpaceAlarm;
   readonly waiting: WaitingWrites;
@@ -47,7 +48,6 @@ export interface SpaceReclaimerParts {
   readonly logger: Logger;
   /** Returns true for another member that is connected to this one. */
   readonly isConnectedPeer: (memberId: bigint) => boolean;
-  readonly isSingleVoter: () => boolean;
 }
 
 type Limit = "quota" | "disk" | "memory";
@@ -57,9 +57,10 @@ const CHECK_INTERVAL_MS = 10;
 const DISARM_FRACTION = 0.1;
 /** Size of a tombstone in the database, without its key. */
 const TOMBSTONE_BYTES = 36;
-/** Longest delay of a write that will proceed whether or not there is room on the disk. */
+/** Longest time that a write which fits the disk waits for a compaction instead of growing the file. */
 const DISK_DELAY_MS_MAX = 3000;
-const DISK_WARNING_INTERVAL_MS = 10_000;
+/** Longest time that a rejection waits for other members to report the effect of the latest deletions. */
+const REPORT_WAIT_MS = 1000;
 
 export class SpaceReclaimer {
   /** Number of compactions that this member has requested since its start. */
@@ -77,13 +78,6 @@ export class SpaceReclaimer {
   #disarmBytes = 0;
   /** Revision at which the store last had no history left. */
   #exhaustedRevision = 0;
-  /** Applied index at the start of the latest defragmentation. Until it advances, another one cannot help. */
-  #defragmentedIndex = 0;
-  /** Size of the latest write that was rejected for lack of disk space, or 0. */
-  #diskRejectedBytes = 0;
-  /** Only space that has become freeable since that rejection can end it. */
-  #freeableAtRejectionBytes = 0;
-  #nextDiskWarningMs = 0;
 
   constructor(parts: SpaceReclaimerParts) {
     this.#parts = parts;
@@ -95,7 +89,7 @@ export class SpaceReclaimer {
 
   onApplied(): void {
     this.#followCompaction();
-    this.#parts.readers.check(false);
+    this.#parts.readers.check();
     if (!this.#compacts()) {
       if (this.#parts.alarm.isActive()) this.#removesLeases(() => {});
       return;
@@ -116,7 +110,7 @@ export class SpaceReclaimer {
   canRelieve(limit: Limit | "stored values", bytes: number): boolean {
     const { account, inMemory } = this.#parts;
     if (this.#isStopped) return false;
-    // Free pages can be returned to the disk even without --compact-when-full.
+    // Optional data gives way even without --compact-when-full.
     if (limit === "disk") return true;
     if (!this.#compacts()) return false;
     if (limit === "quota") return bytes < account.limits.quotaBytes;
@@ -124,38 +118,13 @@ export class SpaceReclaimer {
     return inMemory.isReliefExpected() || (limit === "memory" && !inMemory.isShort());
   }
 
-  /**
-   * Returns whether the disk keeps a write from proceeding now. Only a single voter insists on room, because a cluster
-   * continues without a member whose disk is full. Otherwise a burst is only slowed down while room is being made.
-   */
+  /** Returns whether the disks keep a write from proceeding now. */
   awaitsDisk(call: object, bytes: number): boolean {
-    const { account, waiting, onDisk, isSingleVoter } = this.#parts;
-    const fits = account.fitsDisk(bytes);
-    if (!fits && isSingleVoter()) return true;
-    if (!this.#compacts()) return false;
-    const shouldDelay = onDisk.shouldDelay(bytes) || (!fits && this.#expectsDiskRoom());
-    return shouldDelay && waiting.waitedMs(call) < DISK_DELAY_MS_MAX;
-  }
-
-  #expectsDiskRoom(): boolean {
-    const { store, account, logTrimmer } = this.#parts;
-    if (store.isCompacting() || logTrimmer.isPending()) return true;
-    return account.pendingBytes() > 0 && !account.isDiskExhausted();
-  }
-
-  /** Returns whether the member rejects writes, because its disk is almost full. */
-  isDiskFull(): boolean {
-    const { account } = this.#parts;
-    if (this.#diskRejectedBytes === 0) return false;
-    account.measureDisk();
-    const shortfallBytes = this.#diskShortfallBytes(this.#diskRejectedBytes);
-    if (shortfallBytes === 0) this.#diskRejectedBytes = 0;
-    return shortfallBytes > Math.max(0, this.#freeableBytes() - this.#freeableAtRejectionBytes);
-  }
-
-  #freeableBytes(): number {
-    const { account, database } = this.#parts;
-    return account.reclaimableBytes() + database.sizeBytes() - database.inUseBytes();
+    const { disks, waiting, onDisk } = this.#parts;
+    if (!disks.fits(bytes)) return true;
+    return (
+      this.#compacts() && onDisk.shouldDelay(bytes) && waiting.waitedMs(call) < DISK_DELAY_MS_MAX
+    );
   }
 
   /** Schedules a check. Called when a write begins to wait. */
@@ -191,12 +160,11 @@ export class SpaceReclaimer {
   }
 
   #check(): void {
-    const { store, account, alarm, waiting, readers, compactor, hub, reads, committer } =
-      this.#parts;
+    const { store, disks, alarm, waiting, readers, compactor, hub, reads, committer } = this.#parts;
     this.#followCompaction();
     if (waiting.count > 0) {
-      account.measureDisk();
-      readers.check(this.#diskShortfallBytes(waiting.largestCostBytes()) > 0);
+      disks.measure();
+      readers.check();
       this.#releaseWrites();
     }
     if (waiting.count > 0 || (this.#compacts() && (alarm.isActive() || this.#wasCompacting)))
@@ -253,19 +221,14 @@ export class SpaceReclaimer {
       ?.memberId;
   }
 
-  #diskShortfallBytes(costBytes: number): number {
-    const { account, isSingleVoter } = this.#parts;
-    return isSingleVoter() ? account.diskShortfallBytes(costBytes) : 0;
-  }
-
   #decide(): void {
-    const { store, account, alarm, waiting } = this.#parts;
+    const { store, account, disks, alarm, waiting } = this.#parts;
     this.#followCompaction();
     if (this.#isStopped || store.isCompacting()) {
       this.#finish();
       return;
     }
-    account.measureDisk();
+    disks.measure();
     const owner = this.#ownAlarm();
     const costBytes = waiting.largestCostBytes();
     const needsQuota = this.#compacts() && (owner !== undefined || waiting.count > 0);
@@ -276,7 +239,8 @@ export class SpaceReclaimer {
     } else if (owner !== undefined) {
       this.#keptFraction = 1 / 2;
       alarm.disarm(owner, this.#finish);
-    } else if (waiting.count > 0 && this.#diskShortfallBytes(costBytes) > 0) this.#shrinkFile();
+    } else if (waiting.count > 0 && disks.stateFor(costBytes) < DiskState.freeing)
+      this.#onDisksFull();
     else if (limit !== null) this.#compact(limit);
     else this.#finish();
   }
@@ -302,51 +266,20 @@ export class SpaceReclaimer {
     return unusedLeases.tryRemoving(done);
   }
 
-  /** Returns space to the disk for the waiting writes, and rejects those for which there cannot be enough. */
-  #shrinkFile(): void {
-    const { store, database, account, waiting, defragmenter } = this.#parts;
-    const isPinned = database.openReadTransactions() > 0;
-    const spareBytes = this.#spareBytes();
-    const hasHistory = store.revision() > store.compactRevision();
-    const isFull = account.diskShortfallBytes(waiting.largestCostBytes()) > spareBytes;
-    if (isFull && this.#removesLeases(this.#finish)) return;
-    const availableBytes = spareBytes + (hasHistory ? account.reclaimableBytes() : 0);
-    waiting.settle((bytes) => {
-      if (account.diskShortfallBytes(bytes) <= availableBytes) return "wait";
-      this.#noteDiskRejection(bytes);
-      return errDiskFull;
-    });
-    const shortfallBytes = account.diskShortfallBytes(waiting.largestCostBytes());
-    // No page can leave the file before its readers have finished or were ended.
-    if (waiting.count === 0 || shortfallBytes === 0 || isPinned) this.#finish();
-    else if (shortfallBytes > spareBytes) this.#compact("disk");
-    else {
-      this.#defragmentedIndex = database.appliedIndex();
-      defragmenter.run(this.#finish);
-    }
-  }
-
-  /** Returns the space that a defragmentation may return to the disk: the free pages and the log. */
-  #spareBytes(): number {
-    const { database, account } = this.#parts;
-    const isPinned = database.openReadTransactions() > 0;
-    if (!isPinned && database.appliedIndex() === this.#defragmentedIndex) return 0;
-    return database.sizeBytes() - database.inUseBytes() + account.use().logBytes;
-  }
-
-  #noteDiskRejection(bytes: number): void {
-    const { account, clock, logger } = this.#parts;
-    this.#diskRejectedBytes = bytes;
-    this.#freeableAtRejectionBytes = this.#freeableBytes();
-    if (clock.monotonicMs() < this.#nextDiskWarningMs) return;
-    this.#nextDiskWarningMs = clock.monotonicMs() + DISK_WARNING_INTERVAL_MS;
-    logger.warn(
-      "the disk is almost full; rejecting writes until keys are deleted or disk space is freed",
-      {
-        "free-bytes": account.freeDiskBytes(),
-        "in-use-bytes": account.usedBytes(),
-      },
+  /** Compacts if that can give a quorum room for the waiting writes, and otherwise rejects them. */
+  #onDisksFull(): void {
+    const { disks, waiting } = this.#parts;
+    if (this.#removesLeases(this.#finish)) return;
+    const worstState = this.#compacts() ? DiskState.needsCompaction : DiskState.freeing;
+    const delayMs = disks.areReportsCurrent() ? 0 : REPORT_WAIT_MS;
+    waiting.settle((bytes, call) =>
+      disks.stateFor(bytes) < worstState && waiting.waitedMs(call) >= delayMs
+        ? errDiskFull
+        : "wait",
     );
+    const state = disks.stateFor(waiting.largestCostBytes());
+    if (waiting.count > 0 && state === DiskState.needsCompaction) this.#compact("disk");
+    else this.#finish();
   }
 
   #compact(limit: Limit): void {

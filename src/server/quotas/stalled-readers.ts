@@ -1,6 +1,6 @@
 /**
  * Ends transfers of the database that make no progress. No page can be reused while a transfer is open, so the file
- * would otherwise grow with every write. The closer the pinned pages are to a limit, the less patient the member is.
+ * would otherwise grow with every write. The closer the pinned pages are to the quota, the shorter the timeout is.
  */
 import type { Database, DatabaseSnapshot } from "../../database/index.ts";
 import type { Clock, Logger } from "../../io/index.ts";
@@ -15,7 +15,7 @@ export interface StalledReadersParts {
   readonly logger: Logger;
 }
 
-/** Time without progress that is tolerated, by the fraction of the limit that is pinned, in descending order. */
+/** Time without progress that is tolerated, by the fraction of the quota that is pinned, in descending order. */
 const PATIENCE: readonly { readonly fraction: number; readonly stalledMs: number }[] = [
   { fraction: 3 / 4, stalledMs: 2000 },
   { fraction: 1 / 2, stalledMs: 30_000 },
@@ -29,15 +29,12 @@ export class StalledReaders {
     this.#parts = parts;
   }
 
-  /** `isUrgent` says that writes are waiting for disk space. */
-  check(isUrgent: boolean): void {
+  check(): void {
     const { account, database, lacksMemory, clock, logger } = this.#parts;
     if (database.transfers.size === 0) return;
     const nowMs = clock.monotonicMs();
     const pinnedBytes = database.pinnedBytes();
-    const diskBytes = pinnedBytes + Math.max(0, account.diskRoomBytes());
-    const limitBytes = Math.min(account.limits.quotaBytes, diskBytes);
-    const pinned = isUrgent || lacksMemory() ? 1 : pinnedBytes / limitBytes;
+    const pinned = lacksMemory() ? 1 : pinnedBytes / account.limits.quotaBytes;
     const patienceMs = PATIENCE.find(({ fraction }) => pinned >= fraction)?.stalledMs ?? Infinity;
     for (const transfer of database.transfers) {
       const progress = this.#progress.get(transfer);

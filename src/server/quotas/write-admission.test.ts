@@ -41,6 +41,15 @@ test("pending rewrites hold their room, but raise no alarm", () => {
   expect([hasAlarm(world), world.member.parts.account.pendingRewriteBytes]).toEqual([false, 0]);
 });
 
+test("a failed write gives its reservation back", () => {
+  const world = start();
+  const { account } = world.member.parts;
+  const call = send(world, "put", { key: utf8("key"), ignore_value: true, lease: 7n });
+  expect(account.pendingBytes()).toBeGreaterThan(1e5);
+  expect(errorOf(world, call).message).toContain("lease not found");
+  expect([account.pendingBytes(), account.pendingRewriteBytes]).toEqual([0, 0]);
+});
+
 test("a write that adds nothing passes in a full store", () => {
   const world = start();
   expect(fill(world, () => "key")).toBe(errNoSpace);

@@ -32,6 +32,7 @@ export interface WriteAdmissionParts extends RewrittenState {
   readonly account: SpaceAccount;
   readonly alarm: SpaceAlarm;
   readonly reclaimer: Pick<SpaceReclaimer, "awaitsDisk" | "canRelieve" | "wake">;
+  readonly disks: { isTight(): boolean };
   readonly recordExpiry: { noteRejection(): void };
   readonly waiting: WaitingWrites;
   readonly prefixQuotas: PrefixQuotaGuard;
@@ -64,6 +65,8 @@ const QUOTA_EXCEEDED: Shortage = { limit: "quota", error: errNoSpace };
 /** Pending rewrites have reserved the rest of the quota. They may still fail, so they are no reason for the alarm. */
 const QUOTA_RESERVED: Shortage = { limit: "quota", error: errRequestTooManyRequests };
 const DISK_FULL: Shortage = { limit: "disk", error: errDiskFull };
+/** Writes of this size are counted even on a large disk, whose report of its free space may be wrong. */
+const LARGE_WRITE_BYTES = 16 * 1024;
 const PERMISSIONS_PER_CHECK = 32;
 
 export class WriteAdmission {
@@ -100,7 +103,8 @@ export class WriteAdmission {
       call.fail(admitted);
       return null;
     }
-    const mustReserve = rewrittenBytes > 0 || account.isDiskTight();
+    const mustReserve =
+      rewrittenBytes > 0 || bytes >= LARGE_WRITE_BYTES || this.#parts.disks.isTight();
     return mustReserve ? new ReservedSpace(admitted, account, bytes, rewrittenBytes) : admitted;
   }
 

@@ -35,7 +35,7 @@ test("entries that write nothing do not pile up in memory", () => {
 test.each([
   [false, 4e6, true],
   [false, 4e9, false],
-  [true, 4e6, false],
+  [true, 4e6, true],
 ])("with isLeader %p and %d free bytes, a small backlog is full: %p", (isLeader, free, isFull) => {
   const node = {
     isLeader: () => isLeader,

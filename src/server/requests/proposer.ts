@@ -86,6 +86,8 @@ const errUnknownSupport = new EtcdError(
 );
 
 export class Proposer {
+  /** Set once the member's account of space exists. */
+  disks: { refuse(): EtcdError | null } | null = null;
   readonly #parts: ProposerParts;
   readonly #writer = new ProtoWriter(4096);
   /** Marks this member's commands, so that only it looks for their waiters. */
@@ -111,8 +113,9 @@ export class Proposer {
     const { identify, memory, applyingSinceMs } = this.#parts;
     const { span } = call.context;
     const growthBytes = commandGrowth(kind, request);
-    const asker =
-      (growthBytes > 0 ? memory.refuse(call, growthBytes) : null) ?? identify(call.context);
+    const shortage =
+      growthBytes > 0 ? (this.disks?.refuse() ?? memory.refuse(call, growthBytes)) : null;
+    const asker = shortage ?? identify(call.context);
     if (asker instanceof EtcdError) waiter.fail(asker);
     else if (span === null) this.proposeAs(asker, kind, encode, request, waiter, call);
     else {

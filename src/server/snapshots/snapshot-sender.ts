@@ -97,7 +97,7 @@ export class SnapshotSender {
     if (this.#stopped) return;
     const { database, transport, reportIndex } = this.#parts;
     const { message } = transfer;
-    const snapshot = database.openSnapshot();
+    const snapshot = database.openSnapshot("peer");
     const metadata = snapshotMetadataOf(snapshot);
     reportIndex(message.to, metadata.index);
     const source = new Source(snapshot);

@@ -5,6 +5,7 @@ import { Passwords } from "../auth/passwords.ts";
 import { MemberHealth } from "../maintenance/member-health.ts";
 import { MemberMaintenance } from "../maintenance/member-maintenance.ts";
 import { FIXED_SETTINGS, MemberSettings } from "../maintenance/member-settings.ts";
+import type { DiskGuard } from "../quotas/disk-guard.ts";
 import { type HandOverParts, transferTo } from "../replication/hand-over.ts";
 import type { ServingState } from "../requests/serving-state.ts";
 import type { CoreParts } from "./build-core.ts";
@@ -18,6 +19,7 @@ export function buildAdminServices(
   upkeep: UpkeepParts,
   serving: ServingState,
   handOver: HandOverParts,
+  disks: DiskGuard,
   parts: PartList,
 ) {
   const { clock, logger, random, electionTimeoutMs } = options;
@@ -43,6 +45,7 @@ export function buildAdminServices(
   });
   parts.add(settings);
   const maintenance = new MemberMaintenance({
+    disks,
     divergence: core.divergence,
     corruption: core.corruption,
     defragmenter: upkeep.defragmenter,
@@ -86,6 +89,7 @@ export function buildAdminServices(
     store,
   });
   const health = new MemberHealth({
+    disks,
     serving,
     corruption: core.corruption,
     node,

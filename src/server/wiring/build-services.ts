@@ -40,7 +40,7 @@ export function buildServices(
     awaitsRestore,
   });
   const spaceParts = buildSpace(options, core, upkeep, serving, parts);
-  const { account, reclaimer, prefixQuotas, memberQuotas, space } = spaceParts;
+  const { account, disks, diskRelief, reclaimer, prefixQuotas, memberQuotas, space } = spaceParts;
   if (options.embedding === "opened" || options.embedding === "shared") {
     const hasRetention = (): boolean => upkeep.autoCompactor.isEnabled();
     const { store } = core.state;
@@ -52,7 +52,7 @@ export function buildServices(
     core,
     parts,
   );
-  const admin = buildAdminServices(options, core, upkeep, serving, handOver, parts);
+  const admin = buildAdminServices(options, core, upkeep, serving, handOver, disks, parts);
   const { settings, maintenance, memberAuth, health } = admin;
   const { gate, auditLog, audit } = buildGate(options, core, serving, isLearner, parts);
 
@@ -100,6 +100,8 @@ export function buildServices(
     settings,
     reclaimer,
     account,
+    disks,
+    diskRelief,
     prefixQuotas,
     membershipProposer,
     handOver,

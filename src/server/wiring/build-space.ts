@@ -1,10 +1,12 @@
 /** Builds the components that account for the member's space, admit writes and reclaim history. */
 
 import { UnusedLeases } from "../lease/unused-leases.ts";
-import { DiskBackpressure } from "../quotas/disk-backpressure.ts";
+import { DiskGuard } from "../quotas/disk-guard.ts";
+import { DiskRelief } from "../quotas/disk-relief.ts";
 import { HistoryInMemory } from "../quotas/history-in-memory.ts";
 import { HistoryOnDisk } from "../quotas/history-on-disk.ts";
 import { MemberPrefixQuotas } from "../quotas/member-prefix-quotas.ts";
+import { PeerDisks } from "../quotas/peer-disks.ts";
 import { PrefixQuotaGuard } from "../quotas/prefix-quota-guard.ts";
 import { RecordExpiry } from "../quotas/record-expiry.ts";
 import { SpaceAccount } from "../quotas/space-account.ts";
@@ -36,7 +38,8 @@ export function buildSpace(
   const { store, hub, lessor: leases, membership, alarms } = core.state;
   const { database, wal, memberId } = core.state.storage;
   const { compactor, defragmenter, logTrimmer, autoCompactor } = upkeep;
-  const isSingleVoter = (): boolean => node.raft.configuration.voters.length === 1;
+  const { transport } = options;
+  const { freeSpace: free, peerRequests, wake } = core;
   const isConnectedPeer = (id: bigint): boolean =>
     id !== memberId && !Number.isNaN(activeSinceMs(id));
   const isDispensable = (): boolean => {
@@ -49,7 +52,8 @@ export function buildSpace(
     database,
     leases,
     wal,
-    free: core.freeSpace,
+    free,
+    unappliedBytes: () => node.storage.bytesAfter(node.appliedIndex()),
     limits: {
       get quotaBytes() {
         return limits.quotaBytes;
@@ -61,28 +65,60 @@ export function buildSpace(
     isInMemory,
   });
   parts.add(account);
-  core.backlog.disk = new DiskBackpressure({
-    account,
-    free: core.freeSpace,
-    wal,
-    logTrimmer,
-    clock,
-    isSingleVoter,
-    isLeader: () => node.isLeader(),
-  });
   const alarm = new SpaceAlarm({ database, limits, alarms, proposer, logger, memberId });
   const recordExpiry = new RecordExpiry({ records: core.state.idempotency, proposer, clock });
   parts.add(recordExpiry);
   const timeoutMs = requestTimeoutMs(options);
   const waiting = new WaitingWrites({ clock, memory, recordExpiry, timeoutMs });
+  const diskRelief = new DiskRelief({
+    account,
+    free,
+    store,
+    database,
+    wal,
+    logTrimmer,
+    compactor,
+    defragmenter,
+    clock,
+    logger,
+    isLeader: () => node.isLeader(),
+    needsLaggingPeers: () => {
+      if (!node.isLeader()) return false;
+      const { voters } = node.raft.configuration;
+      const isCurrent = (id: bigint): boolean =>
+        id === memberId || (isConnectedPeer(id) && node.raft.matchOf(id) >= node.commit());
+      return voters.filter(isCurrent).length <= voters.length / 2;
+    },
+    onTrimmed: wake,
+  });
+  const connectedPeers = (): bigint[] =>
+    membership
+      .members()
+      .map(({ id }) => id)
+      .filter(isConnectedPeer);
+  const disks = new DiskGuard({
+    account,
+    free,
+    relief: diskRelief,
+    peers: new PeerDisks({ transport, peerRequests, clock, wal, connectedPeers }),
+    waiting,
+    store,
+    wal,
+    leadership: { node, transport, clock, logger, wake, timeoutMs: options.electionTimeoutMs },
+    clock,
+    logger,
+    isConnectedPeer,
+  });
+  parts.add(disks);
+  core.backlog.disks = disks;
+  proposer.disks = disks;
   const lacksMemory = (): boolean => isInMemory && memory.isShort();
   const reclaimer = new SpaceReclaimer({
     store,
     database,
     committer,
     compactor,
-    defragmenter,
-    logTrimmer,
+    disks,
     account,
     alarm,
     waiting,
@@ -98,7 +134,6 @@ export function buildSpace(
     clock,
     logger,
     isConnectedPeer,
-    isSingleVoter,
   });
   parts.add(reclaimer);
   memory.onCrowded = () => reclaimer.wake();
@@ -112,6 +147,7 @@ export function buildSpace(
     account,
     alarm,
     reclaimer,
+    disks,
     recordExpiry,
     waiting,
     prefixQuotas,
@@ -146,5 +182,5 @@ export function buildSpace(
   });
   parts.add(spaceWatch);
 
-  return { account, admission, reclaimer, prefixQuotas, memberQuotas, space };
+  return { account, disks, diskRelief, admission, reclaimer, prefixQuotas, memberQuotas, space };
 }

@@ -71,10 +71,12 @@ export function buildStorage(
   const freeSpace = new FreeSpace({
     disk: options.disk,
     clock,
+    database,
     wal: state.storage.wal,
     databaseDirectory: state.storage.snapshotDirectory,
     logDirectory: options.walDirectory,
   });
+  parts.add(freeSpace);
   const background = new Background(clock, (units) => memory.noteSlice(units));
   parts.add(background);
   if (options.isInMemory !== true) node.storage.loading = { background, onLoaded: wake };

@@ -1,9 +1,7 @@
 /** Collects a member's current numbers for /metrics. */
 import { ALARM_NAMES, type MemberSample } from "../../api/index.ts";
 import { quoteIfBinary } from "../../base/go-quote.ts";
-import { memberPaths } from "../../base/member-paths.ts";
 import { ETCD_VERSION } from "../../base/version.ts";
-import { leastFreeBytes } from "../../io/index.ts";
 import type { BuiltParts } from "./build-services.ts";
 import type { MemberOptions } from "./member-options.ts";
 
@@ -11,10 +9,7 @@ export function sampleOf(options: MemberOptions, parts: BuiltParts): MemberSampl
   const { store, storage, alarms, auth, membership, stateMachine, node } = parts.state;
   const { features } = options;
   const { counters } = stateMachine;
-  const { snapshotDirectory, walDirectory } = memberPaths(
-    options.dataDirectory,
-    options.walDirectory,
-  );
+  const diskFreeBytes = parts.freeSpace.leastBytes();
   const watch = parts.services.watch.statistics();
   return {
     memberId: storage.memberId,
@@ -36,7 +31,7 @@ export function sampleOf(options: MemberOptions, parts: BuiltParts): MemberSampl
     snapshotTransfers: parts.snapshotSender.sample(),
     diskStallsTotal: parts.diskWatch.stalls,
     diskStalledSeconds: parts.loop.diskStalledMs() / 1000,
-    diskFreeBytes: leastFreeBytes(options.disk, [snapshotDirectory, walDirectory]),
+    diskFreeBytes: Number.isFinite(diskFreeBytes) ? diskFreeBytes : undefined,
     corruption: parts.corruption.report(),
     divergedIds: parts.divergence.records.peers(),
     databaseRepairsTotal: (options.repairCount ?? 0) + parts.scrubber.metaRepairs,
@@ -44,7 +39,9 @@ export function sampleOf(options: MemberOptions, parts: BuiltParts): MemberSampl
     quotaBytes: parts.limits.quotaBytes,
     reclaimableBytes: parts.account.reclaimableBytes(),
     space: parts.account.use(),
-    isDiskFull: parts.reclaimer.isDiskFull(),
+    isDiskFull: parts.disks.fullReason() !== null,
+    disks: parts.disks.sample(),
+    held: parts.diskRelief.held(),
     compactionsWhenFullTotal: parts.reclaimer.compactionCount,
     compactedWhenFullSeconds: parts.reclaimer.compactedSeconds,
     memoryLimitBytes: parts.memory.limitBytes,

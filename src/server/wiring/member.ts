@@ -124,6 +124,7 @@ export class Member {
         connected: (member) => {
           parts.divergence.sendSummary(member);
           parts.clusterClock.onConnected(member);
+          parts.disks.onConnected(member);
           if (this.#takesPart) parts.loop.memberConnected(member);
         },
         beginSnapshot: (transfer) =>

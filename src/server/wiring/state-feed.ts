@@ -1,6 +1,6 @@
 /**
  * Gives the log and the database of a running member to a reader beside it, such as an archive. The
- * log is kept for the reader up to a limit, and in a cluster only while the disk has room.
+ * log is kept for the reader up to a limit, and unless it is essential only while the disk has room.
  */
 import type { ArchiveState, EtcdError } from "../../api/index.ts";
 import type { DatabaseSnapshot } from "../../database/index.ts";
@@ -81,16 +81,15 @@ export class StateFeed {
   }
 
   /** Keeps the log from now on for as long as a reader needs it. */
-  keepFor(reader: LogReader): void {
+  keepFor(reader: LogReader, isSynced: boolean = false): void {
     const { wal } = this.#core.state.storage;
     this.#core.logReaders.push({
       isPatient: true,
       isIdle: () => reader.isIdle?.() ?? true,
-      neededAfter: () => {
-        const isTooLong =
-          wal.sizeBytes > KEPT_BYTES_MAX || this.#core.backlog.disk?.abandonsReaders();
-        return isTooLong ? Number.POSITIVE_INFINITY : reader.neededAfter();
-      },
+      holder: "archive",
+      isEssential: () => isSynced && this.isAlone(),
+      neededAfter: () =>
+        wal.sizeBytes > KEPT_BYTES_MAX ? Number.POSITIVE_INFINITY : reader.neededAfter(),
     });
   }
 
@@ -243,7 +242,7 @@ export class StateFeed {
   openDatabase(): Promise<DatabaseSnapshot> {
     const { committer, state } = this.#core;
     return new Promise((resolve) => {
-      committer.commit(() => resolve(state.storage.database.openSnapshot()));
+      committer.commit(() => resolve(state.storage.database.openSnapshot("archive")));
     });
   }
 }

@@ -172,9 +172,9 @@ export class Instance extends SupervisedMember {
         reject(error);
         this.#ready.resolve(false);
       };
-      feed.keepFor = (archiver) => {
+      feed.keepFor = (archiver, isSynced) => {
         this.#archiver = archiver;
-        keepFor(archiver);
+        keepFor(archiver, isSynced);
       };
       return feed;
     };

@@ -99,7 +99,7 @@ const SIMULATED: readonly [name: string, focus: string, ...edits: Edit[]][] = [
   [
     "the supervisor forgets an accepted recovery",
     "recovery",
-    edit(SUPERVISOR, "host, locks, this.#recovery)", "host, locks, undefined)"),
+    edit(SUPERVISOR, "host, this.#recovery)", "host, undefined)"),
   ],
   [
     "the supervisor ignores the corruption of a running member",
@@ -109,7 +109,7 @@ const SIMULATED: readonly [name: string, focus: string, ...edits: Edit[]][] = [
   [
     "a restored database is unlocked between two members",
     "volumes-recovery",
-    edit(SUPERVISOR, "locks.relockDatabase(", "void ("),
+    edit(SUPERVISOR, "locks.relockDatabase(options", "void (options"),
   ],
 ];
 

@@ -5,6 +5,7 @@
  */
 import { statfsSync } from "node:fs";
 import { join } from "node:path";
+import { BunDisk } from "../../../io/bun/index.ts";
 import { type Disk, DiskError, type DiskFile } from "../../../io/index.ts";
 
 const CHUNK_BYTES = 1 << 20;
@@ -18,8 +19,8 @@ export interface SpaceReport {
 }
 
 export function spaceBelow(directory: string): SpaceReport {
-  const { bavail, bsize, type } = statfsSync(directory);
-  return { freeBytes: bavail * bsize, isMemory: type === TMPFS_TYPE };
+  const { type } = statfsSync(directory);
+  return { freeBytes: new BunDisk().freeBytes(directory), isMemory: type === TMPFS_TYPE };
 }
 
 /**
