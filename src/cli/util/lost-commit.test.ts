@@ -69,9 +69,8 @@ test.each([
   expect(await run(disk, ...RESTORE, DATABASE)).toMatch(/^exit 1: .*start the member/s);
   expect(disk.exists("/restored/member/snap/db")).toBe(false);
 
-  expect(await run(disk, "export", "--data-dir=/data", "/etcd")).toMatch(
-    /^exit 0: .*"entries-after-it": 1/s,
-  );
+  expect(await run(disk, "export", "--data-dir=/data", "/etcd")).toStartWith("exit 0");
+  expect(await run(disk, "get", "/etcd", "balance")).toBe("exit 0: balance\n1002\n");
   expect(await run(disk, "backup", "--data-dir=/data", "--backup-dir=/copy")).toStartWith("exit 0");
   disk.remove("/data");
   disk.rename("/copy", "/data");

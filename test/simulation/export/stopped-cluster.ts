@@ -59,6 +59,9 @@ async function stopDuringWorkload(cluster, random, stop) {
   if (stop.endsWith("without clients")) {
     isRunning = false;
     await stage.sleep(300);
+    // The stops begin while an expiry is being replicated.
+    const { node } = cluster.leader.member;
+    for (let ms = 0; ms < 500 && node.commit() === node.lastIndex(); ms++) await stage.sleep(1);
   } else if (random.chance(0.25)) {
     void restoreLive(cluster.leader, { write() {} }, null, stage.nowMs + 2000);
     await stage.sleep(random.below(600));

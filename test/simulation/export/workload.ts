@@ -23,13 +23,14 @@ const message = (type, fields = {}) => api.encoded(CODECS.get(`encode${type}Requ
 
 /** Returns a function for each kind of command, which creates a random request for a member. */
 export function requestMakers(random, member) {
-  const key = () => utf8(`k${random.below(40)}`);
+  const key = (count = 40) => utf8(`k${random.below(count)}`);
   const lease = () => BigInt(1 + random.below(6));
   const user = () => random.pick(["ann", "bob"]);
   const role = () => random.pick(["reader", "writer"]);
   const nowMs = () => Math.floor(member.options.clock.wallMs());
   const second = () => Math.floor(nowMs() / 1000);
-  const startMs = () => nowMs() - TTL * 1000 + random.below(4000);
+  // Deadlines are multiples of 200 ms, so that several leases expire with one entry.
+  const startMs = () => (Math.ceil(nowMs() / 200) + random.below(10)) * 200 - TTL * 1000;
   const revision = () => Math.max(1, member.state.store.revision() - random.below(10));
   const put = () => ({ key: key(), value: key(), lease: random.chance(0.3) ? lease() : 0n });
   const grant = () => message("LeaseGrant", { ID: lease(), TTL, start_ms: startMs() });
@@ -37,7 +38,7 @@ export function requestMakers(random, member) {
   const expiringPut = () =>
     wrap(
       CommandKind.put,
-      message("Put", { key: key(), lease: BigInt(10 + random.below(1e9)), ttl_ms: TTL * 1000 }),
+      message("Put", { key: key(200), lease: BigInt(10 + random.below(1e9)), ttl_ms: TTL * 1000 }),
     );
   const expiry = () =>
     message("LeaseCheckpoint", {
