@@ -124,6 +124,8 @@ export class BunDisk implements Disk {
     return fs.existsSync(path);
   }
 
+  readonly existsInBackground = (path: string): Promise<boolean> => fs.promises.exists(path);
+
   isDirectory(path: string): boolean {
     return fs.statSync(path, { throwIfNoEntry: false })?.isDirectory() ?? false;
   }

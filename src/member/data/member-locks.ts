@@ -21,6 +21,7 @@ export class MemberLocks {
           ? this.#lend(disk, path, options)
           : disk.open(path, options),
       exists: (path) => disk.exists(path),
+      existsInBackground: disk.existsInBackground,
       isDirectory: (path) => disk.isDirectory(path),
       freeBytes: (directory) => disk.freeBytes(directory),
       space: disk.space,

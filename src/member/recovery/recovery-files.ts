@@ -32,6 +32,14 @@ export class RecoveryFiles {
     return this.#has(RECOVERY_REQUEST) || this.#has(RECOVERY_PREVIEW);
   }
 
+  /** Like `hasRequest`, but does not block the member if its disk hangs. */
+  async hasRequestInBackground(): Promise<boolean> {
+    const { existsInBackground } = this.#disk;
+    if (existsInBackground === undefined) return this.hasRequest();
+    const has = (name: string) => existsInBackground(`${this.#directory}/${name}`);
+    return (await has(RECOVERY_REQUEST)) || has(RECOVERY_PREVIEW);
+  }
+
   isAccepted(): boolean {
     return this.#has(RECOVERY_ACCEPTED);
   }

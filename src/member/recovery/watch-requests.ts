@@ -44,9 +44,10 @@ export async function watchRequests(parts: RequestParts): Promise<AcceptedRecove
   let leaderSeenMs = clock.monotonicMs();
   for (;;) {
     await new Promise<void>((resolve) => clock.setTimer(CHECK_MS, resolve).unref?.());
+    const hasRequest = !isStopping() && (await files.hasRequestInBackground());
     if (isStopping()) return null;
     if (hasLeader(member)) leaderSeenMs = clock.monotonicMs();
-    if (!files.hasRequest()) continue;
+    if (!hasRequest) continue;
     if (clock.wallMs() > files.expiryMs()) files.reject("the request has expired");
     else if (hasLeader(member)) files.reject(HAS_LEADER);
     else if (clock.monotonicMs() >= leaderSeenMs + LEADERLESS_ELECTIONS * electionTimeoutMs) {
