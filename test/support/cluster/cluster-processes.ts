@@ -96,8 +96,8 @@ export class ClusterProcesses {
       listenPort: place.advertisedPort,
       targetPort: place.peerPort,
       links: this.links,
-      callerOf: (port) =>
-        this.options.ignoresLinks ? null : this.#callerOf(port, place.advertisedPort),
+      callerOf: (port, firstBytes) =>
+        this.options.ignoresLinks ? null : this.#callerOf(port, place.advertisedPort, firstBytes),
     });
     await proxy.start();
     this.#proxies.set(name, proxy);
@@ -270,7 +270,11 @@ export class ClusterProcesses {
     return this.remove();
   }
 
-  #callerOf(port: number, toPort: number): string | null {
+  #callerOf(port: number, toPort: number, firstBytes: Buffer): string | null {
+    // Finding a socket's owner can take so long that dials time out and pile up, so the handshake is tried first.
+    const url = /^x-peerurls: (\S+)\r$/im.exec(firstBytes.toString("latin1"))?.[1];
+    const named = this.members.find((each) => each.isRunning && each.advertisedPeerUrl === url);
+    if (named !== undefined) return named.name;
     const pids = new Map<number, string>();
     for (const { pid, name } of this.members) if (pid !== null) pids.set(pid, name);
     const owner = ownerOf(port, toPort, pids.keys());

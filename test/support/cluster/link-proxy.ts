@@ -12,7 +12,7 @@ export interface LinkProxyOptions {
   readonly targetPort: number;
   readonly links: Links;
   /** The member that dials from this port; null: nobody of ours. */
-  readonly callerOf: (port: number) => string | null;
+  readonly callerOf: (port: number, firstBytes: Buffer) => string | null;
 }
 
 export class LinkProxy {
@@ -43,10 +43,19 @@ export class LinkProxy {
   }
 
   #accept(socket: Socket): void {
-    const { member, targetPort, links, callerOf } = this.#options;
     socket.on("error", () => socket.destroy());
+    const close = () => socket.destroy();
+    socket.once("end", close).once("data", (firstBytes: Buffer) => {
+      socket.off("end", close).pause().unshift(firstBytes);
+      if (this.#server.listening) this.#cross(socket, firstBytes);
+      else close();
+    });
+  }
+
+  #cross(socket: Socket, firstBytes: Buffer): void {
+    const { member, targetPort, links, callerOf } = this.#options;
     // Somebody who is none of the members is not on any link: always let through.
-    const caller = callerOf(socket.remotePort ?? 0) ?? "outside";
+    const caller = callerOf(socket.remotePort ?? 0, firstBytes) ?? "outside";
     const crossing = new Crossing({ socket, caller, member, targetPort, links }, () =>
       this.#crossings.delete(crossing),
     );
