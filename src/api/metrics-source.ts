@@ -4,7 +4,7 @@
  * names.
  */
 import { Counter, exponentialBuckets, Gauge, Histogram, Labelled } from "../base/metrics.ts";
-import { RecentMedian } from "../base/recent-median.ts";
+import { RecentMinimum } from "../base/recent-minimum.ts";
 
 /** State of a member at one moment. Totals count since the process started. */
 export interface MemberSample {
@@ -25,6 +25,10 @@ export interface MemberSample {
   readonly slowApplyTotal: number;
   /** Heartbeats that a leader sent more than an interval late. */
   readonly heartbeatSendFailuresTotal: number;
+  /** Whether the member rejects linearizable requests, because it cannot keep up. */
+  readonly isBehind: boolean;
+  /** Average delay of the latest Raft ticks; undefined for a lone member. */
+  readonly tickDelayMs: number | undefined;
   /** Number of received snapshots that are being installed. */
   readonly snapshotAppliesInProgress: number;
   /** Number of times that the log's disk finished no sync for an election timeout. */
@@ -220,7 +224,7 @@ export class MemberInstruments {
   /** Null without an archive. */
   archive: ArchiveState | null = null;
   readonly walFsyncSeconds = new Histogram(exponentialBuckets(0.001, 2, 14));
-  readonly recentSyncSeconds = new RecentMedian();
+  readonly recentSyncSeconds = new RecentMinimum();
   readonly walWriteSeconds = new Histogram(exponentialBuckets(0.001, 2, 14));
   readonly backendCommitSeconds = new Histogram(exponentialBuckets(0.001, 2, 14));
   /** Parts of a commit: merging small pages, assigning new pages, and writing them. */

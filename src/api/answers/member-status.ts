@@ -87,6 +87,9 @@ export const memberStatus = z.strictObject({
     .check(z.describe("Number of voters that this member can reach, including itself.")),
   alarms: z.array(z.string()).check(z.describe("Types of the active alarms, such as NOSPACE.")),
   isMemoryFull: z.boolean(),
+  isDiskFull: z
+    .boolean()
+    .check(z.describe("Whether this member, or every quorum, lacks disk space.")),
   isDiskStalled: z.boolean(),
   awaitsRestore: z
     .optional(z.boolean())

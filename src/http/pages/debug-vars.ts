@@ -1,5 +1,9 @@
+import type { CallContext, EtcdError } from "../../api/index.ts";
+import type { Clock } from "../../io/index.ts";
+import type { RequestInfo } from "../fetch/fetch-handler.ts";
 import type { Part } from "../fetch/part.ts";
 import { sizedResponse } from "../fetch/sized-response.ts";
+import { pageContext } from "./page-context.ts";
 import { pagesPart } from "./pages.ts";
 
 type Variables = Readonly<Record<string, unknown>>;
@@ -9,10 +13,16 @@ type Variables = Readonly<Record<string, unknown>>;
  * fit JSON.
  */
 export function debugVarsPart(
-  read: (query: URLSearchParams) => Variables | Promise<Variables>,
+  clock: Clock,
+  read: (
+    query: URLSearchParams,
+    context: () => CallContext | EtcdError,
+  ) => Variables | Promise<Variables>,
 ): Part {
-  const page = async ({ url }: Request): Promise<Response> => {
-    const variables = await read(new URL(url).searchParams);
+  const page = async (request: Request, info: RequestInfo): Promise<Response> => {
+    const variables = await read(new URL(request.url).searchParams, () =>
+      pageContext(request, info, () => clock.monotonicMs()),
+    );
     const lines = Object.keys(variables)
       .sort()
       .map((name) => `${JSON.stringify(name)}: ${JSON.stringify(variables[name])}`);

@@ -11,7 +11,7 @@ const archiveOfEach = each(
   "archive",
   "Can the latest state be restored from the archive?",
   (report, name) => {
-    if (report.archive === null) return null;
+    if (!report.archive) return null;
     const { lagSeconds, proofAgeSeconds, hasProofFailed, isApart } = report.archive;
     const details = report.diagnostics?.archive;
     if (isApart) {

@@ -4,14 +4,22 @@
 import { expect, test } from "bun:test";
 import { AlarmType } from "../../api/index.ts";
 import { CLUSTER_CHECKS } from "./cluster-checks.ts";
-import type { ArchiveReport, ClusterFacts, MemberFacts, MemberReport } from "./cluster-facts.ts";
+import type { ClusterFacts, MemberFacts } from "./cluster-facts.ts";
 import { findingsOf } from "./finding.ts";
+import type { ArchiveReport, MemberReport } from "./member-report.ts";
 import { clusterSummary } from "./summary.ts";
 
 const NOW_MS = Date.UTC(2026, 11, 1);
 const DAY_SECONDS = 24 * 3600;
 
-const NO_SPACE = { liveBytes: 0, historyBytes: 0, leaseBytes: 0, otherBytes: 0 };
+const NO_SPACE = {
+  liveBytes: 0,
+  historyBytes: 0,
+  leaseBytes: 0,
+  otherBytes: 0,
+  pinnedBytes: 0,
+  logBytes: 0,
+};
 
 const REPORT: MemberReport = {
   version: "3.7.1",
@@ -64,7 +72,7 @@ function cluster(changes: Partial<ClusterFacts> = {}): ClusterFacts {
     downIds: (changes.members ?? []).filter(({ problem }) => problem !== null).map(({ id }) => id),
     isAuthEnabled: false,
     isAskedAnonymously: false,
-    space: [],
+    space: undefined,
     ...changes,
   };
 }
@@ -191,7 +199,7 @@ const TROUBLES: [string, Partial<ClusterFacts>, [check: string, what: RegExp, re
     [
       "a member receives messages but cannot send any",
       report({ isCutOff: true }),
-      [["leader", /m3 cannot serve writes/, /rejected peer certificates/]],
+      [["leader", /m3 cannot serve writes/, /failed to reach peer/]],
     ],
     [
       "a revocation list is overdue",
@@ -247,7 +255,7 @@ const TROUBLES: [string, Partial<ClusterFacts>, [check: string, what: RegExp, re
     ],
     [
       "it is not known whether authentication is on",
-      { ...third({ endpoint: "http://10.0.0.3:2379" }), isAuthEnabled: null },
+      { ...third({ endpoint: "http://10.0.0.3:2379" }), isAuthEnabled: undefined },
       [],
     ],
     [
@@ -298,7 +306,7 @@ const TROUBLES: [string, Partial<ClusterFacts>, [check: string, what: RegExp, re
       "space runs out",
       {
         ...report({ inUseBytes: 900 }),
-        space: [{ name: "/registry/events/", bytes: 700, keys: 1 }],
+        space: { prefixes: [{ name: "/registry/events/", bytes: 700, keys: 1 }] },
       },
       [
         [
@@ -332,7 +340,7 @@ const TROUBLES: [string, Partial<ClusterFacts>, [check: string, what: RegExp, re
       "the name of a prefix is a command",
       {
         ...report({ inUseBytes: 900 }),
-        space: [{ name: "/x;reboot;'/", bytes: 700, keys: 1 }],
+        space: { prefixes: [{ name: "/x;reboot;'/", bytes: 700, keys: 1 }] },
       },
       [["space", /Largest prefixes/, /quota set '\/x;reboot;'\\''\/' SIZE$/]],
     ],
@@ -340,16 +348,18 @@ const TROUBLES: [string, Partial<ClusterFacts>, [check: string, what: RegExp, re
       "what was deleted still takes space",
       {
         ...report({ inUseBytes: 900 }),
-        space: [
-          { name: "/fill/", bytes: 700, keys: 0 },
-          { name: "/a/", bytes: 20, keys: 1 },
-        ],
+        space: {
+          prefixes: [
+            { name: "/fill/", bytes: 700, keys: 0 },
+            { name: "/a/", bytes: 20, keys: 1 },
+          ],
+        },
       },
       [
         [
           "space",
-          /Largest prefixes: \/fill\/ 700 B of deleted keys, \/a\/ 20 B\./,
-          /quota set \/a\/ SIZE$/,
+          /from a sample: \/fill\/ 700 B of deleted keys, \/a\/ 20 B\./,
+          /^Compact(?!.*quota set)/,
         ],
       ],
     ],
@@ -393,21 +403,21 @@ const TROUBLES: [string, Partial<ClusterFacts>, [check: string, what: RegExp, re
       },
       [
         ["alarms", /exceeded its space quota/, /^Leases take most.*lease revoke/],
-        ["space", /holds 900 B of leases, 90 B of other state/, /^Leases take most/],
+        ["space", /an estimated 900 B of leases, 90 B unattributed/, /^Leases take most/],
       ],
     ],
     [
       "other state nearly fills the store",
       report({ inUseBytes: 900, space: { ...NO_SPACE, liveBytes: 100, otherBytes: 800 } }),
-      [["space", /800 B of other state/, /^Users, roles or idempotency records/]],
+      [["space", /800 B unattributed/, /^Users, roles, idempotency records/]],
     ],
     [
       "a single voter's disk is full",
       {
         ...report({ isDiskFull: true, space: { ...NO_SPACE, liveBytes: 100 } }),
-        space: [{ name: "blobs/", bytes: 100, keys: 1 }],
+        space: { prefixes: [{ name: "blobs/", bytes: 100, keys: 1 }] },
       },
-      [["room", /rejects writes, because its disk.*100 B of live keys.*blobs/, /^Delete keys/]],
+      [["room", /disk of m3 is almost full.*100 B of live keys.*blobs/, /^Delete keys/]],
     ],
     ["history gives way to a small disk", report({ diskFreeBytes: 1e8, reclaimableBytes: 50 }), []],
     [
@@ -707,8 +717,8 @@ test("a summary says what matters most", () => {
 test("no destructive command is recommended without the cluster's own evidence", () => {
   for (const unreachable of [1, 2, 3]) {
     const members = [1, 2, 3].map((id) => member(id, id <= unreachable ? down : {}));
-    for (const hasQuorum of [true, null]) {
-      for (const downIds of [[], null]) {
+    for (const hasQuorum of [true, undefined]) {
+      for (const downIds of [[], undefined]) {
         const found = findingsOf(CLUSTER_CHECKS, cluster({ members, hasQuorum, downIds }));
         expect(found.length).toBeGreaterThanOrEqual(unreachable);
         expect(JSON.stringify(found)).not.toMatch(/force-new|restore|replace|remove|lost quorum/);
@@ -732,7 +742,7 @@ test("no restore is recommended while a reachable member follows a leader", () =
 
 test("members that are connected but report nothing are not taken for healthy", () => {
   const members = [member(1), member(2, { report: null }), member(3, { report: null })];
-  const facts = cluster({ members, hasQuorum: null });
+  const facts = cluster({ members, hasQuorum: undefined });
   expect(clusterSummary(facts, findingsOf(CLUSTER_CHECKS, facts), null)).toBe(
     "There is a risk: m2 is connected, but did not report its state, so it was not checked. 1 more risk.",
   );

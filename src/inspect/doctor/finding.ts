@@ -11,6 +11,8 @@ export interface Finding {
   readonly what: string;
   /** Remedy: a command to run, or a change to make. */
   readonly remedy: string;
+  /** Whether another finding may be its cause. It then comes last among those of its severity. */
+  readonly isSymptom?: boolean;
 }
 
 /**
@@ -31,9 +33,9 @@ export function findingsOf<Facts>(checks: readonly Check<Facts>[], facts: Facts)
   const found = checks.flatMap(({ name, look }) =>
     look(facts).map((finding) => ({ check: name, ...finding })),
   );
-  return ["fault", "risk", "note"].flatMap((each) =>
-    found.filter(({ severity }) => severity === each),
-  );
+  const rankOf = ({ severity, isSymptom }: Finding): number =>
+    2 * ["fault", "risk", "note"].indexOf(severity) + (isSymptom ? 1 : 0);
+  return found.sort((a, b) => rankOf(a) - rankOf(b));
 }
 
 export function needsAction<Found extends Finding>(
@@ -42,6 +44,7 @@ export function needsAction<Found extends Finding>(
   return finding.severity !== "note";
 }
 
-export function withWarnings<Found extends Finding>(finding: Found): Found {
-  return { ...finding, remedy: withRollbackWarning(finding.remedy) };
+/** Returns a finding as users see it. */
+export function withWarnings({ check, severity, what, remedy }: NamedFinding): NamedFinding {
+  return { check, severity, what, remedy: withRollbackWarning(remedy) };
 }

@@ -1,18 +1,7 @@
-export {
-  CLUSTER_CHECKS,
-  cutOffFinding,
-  isSpaceScarce,
-  lostQuorumFinding,
-  noLeaderFinding,
-} from "./cluster-checks.ts";
-export type {
-  ArchiveReport,
-  ClusterFacts,
-  EndpointView,
-  MemberFacts,
-  MemberReport,
-  PrefixUse,
-} from "./cluster-facts.ts";
+export { CLUSTER_CHECKS } from "./cluster-checks.ts";
+export type { ClusterFacts, EndpointView, MemberFacts, PrefixFacts } from "./cluster-facts.ts";
+export { isConnectedToAPeer } from "./connectivity.ts";
+export { CHECK_DISK } from "./disk-checks.ts";
 export { expiryDate, expiryName } from "./expiry-name.ts";
 export {
   type Check,
@@ -23,6 +12,20 @@ export {
   withWarnings,
 } from "./finding.ts";
 export { type Buckets, latenciesOf } from "./latencies.ts";
+export {
+  type ArchiveReport,
+  clockAheadMs,
+  type Fact,
+  type LinkReport,
+  type MemberReport,
+  type OwnReport,
+  ownReport,
+  UNKNOWN,
+} from "./member-report.ts";
+export { lostQuorumFinding, noLeaderFinding } from "./quorum-checks.ts";
+export { cutOffFinding } from "./replication-checks.ts";
+export { waitingForSpaceFinding } from "./room-checks.ts";
 export { clientCertificateFinding } from "./security-checks.ts";
+export { needsPrefixes } from "./space-checks.ts";
 export { clusterSummary } from "./summary.ts";
 export { certificateRemedy, silenceRemedy } from "./unreachable.ts";

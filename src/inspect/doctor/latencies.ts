@@ -1,6 +1,6 @@
 /** Derives the latencies in a member's report from its histograms, for `cairn ctl doctor` and `GET /cluster` alike. */
 import { type Histogram, quantileOf } from "../../base/metrics.ts";
-import type { MemberReport } from "./cluster-facts.ts";
+import { type MemberReport, UNKNOWN } from "./member-report.ts";
 
 /** Minimum number of syncs of the log from which the speed of its disk is estimated. */
 const SYNCS_MIN = 1000;
@@ -19,9 +19,13 @@ export function latenciesOf(
   const hasEnoughSyncs = syncs !== undefined && countOf(syncs) >= SYNCS_MIN;
   const medians = roundTrips
     .filter((trips) => countOf(trips) >= ROUND_TRIPS_MIN)
-    .map(({ bounds, counts }) => quantileOf(bounds, counts, 0.5));
+    .map(({ bounds, counts }) => {
+      // The buckets double, so only the lower bound of the median's bucket is known.
+      const median = quantileOf(bounds, counts, 0.5);
+      return bounds.findLast((bound) => bound < median) ?? 0;
+    });
   return {
-    syncSeconds: hasEnoughSyncs ? quantileOf(syncs.bounds, syncs.counts, 0.99) : 0,
-    roundTripSeconds: Math.max(0, ...medians),
+    syncSeconds: hasEnoughSyncs ? quantileOf(syncs.bounds, syncs.counts, 0.99) : UNKNOWN,
+    roundTripSeconds: medians.length > 0 ? Math.max(...medians) : UNKNOWN,
   };
 }

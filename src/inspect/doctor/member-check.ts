@@ -1,7 +1,8 @@
 /** Building blocks for the checks of a cluster. */
 import { hexId } from "../../base/hex-id.ts";
-import type { ClusterFacts, MemberFacts, MemberReport } from "./cluster-facts.ts";
+import type { ClusterFacts, MemberFacts } from "./cluster-facts.ts";
 import type { Check, Finding } from "./finding.ts";
+import type { MemberReport } from "./member-report.ts";
 
 export type ClusterCheck = Check<ClusterFacts>;
 

@@ -22,19 +22,19 @@ export const oneHistory: ClusterCheck = {
 
 /** Returns whether this member has found a divergence, or another member names it in one. */
 export function hasDiverged({ id, report }: MemberFacts, facts: ClusterFacts): boolean {
-  if (report !== null && report.divergedIds.length > 0) return true;
-  return reporting(facts).some((other) => other.report.divergedIds.includes(id));
+  if (report?.divergedIds?.length) return true;
+  return reporting(facts).some((other) => other.report.divergedIds?.includes(id));
 }
 
 /** Groups the members so that no two of one side are known to differ. */
 function sidesOf(facts: ClusterFacts): MemberFacts[][] {
-  const witnesses = reporting(facts).filter(({ report }) => report.divergedIds.length > 0);
-  const ids = new Set(witnesses.flatMap(({ id, report }) => [id, ...report.divergedIds]));
+  const witnesses = reporting(facts).filter(({ report }) => report.divergedIds?.length);
+  const ids = new Set(witnesses.flatMap(({ id, report }) => [id, ...report.divergedIds!]));
   const members = [...ids].map(
     (id) => facts.members.find((each) => each.id === id) ?? unlisted(id),
   );
   const names = (one: MemberFacts, other: MemberFacts): boolean =>
-    one.report?.divergedIds.includes(other.id) === true;
+    one.report?.divergedIds?.includes(other.id) === true;
   const sides: MemberFacts[][] = [];
   for (const member of members.sort((a, b) => (nameOf(a) < nameOf(b) ? -1 : 1))) {
     const side = sides.find(
@@ -55,8 +55,9 @@ function contentOf(side: readonly MemberFacts[]): string {
   const subject = `The side of ${nameOf(side[0]!)}`;
   const [latest] = side
     .flatMap(({ report }) => report ?? [])
-    .sort((a, b) => b.revision - a.revision);
+    .sort((a, b) => (b.revision ?? 0) - (a.revision ?? 0));
   if (latest === undefined) return `${subject} did not respond; add its client URL to --endpoints.`;
+  if (latest.keys === undefined) return `${subject} did not report its keys.`;
   const hasLeader = side.some(({ id }) => id === latest.leader);
   const keys = latest.keys === 1 ? "1 key" : `${latest.keys} keys`;
   return `${subject} has ${keys} at revision ${latest.revision}${hasLeader ? ", and has a leader" : ""}.`;

@@ -3,11 +3,19 @@ import type { PeerProblem } from "../../api/answers/index.ts";
 import { hexId } from "../../base/hex-id.ts";
 import { shellWord } from "../../base/shell-word.ts";
 import type { ClusterFacts, MemberFacts } from "./cluster-facts.ts";
+import { hasJustStarted, isRunning } from "./connectivity.ts";
 import type { Finding } from "./finding.ts";
 import { type ClusterCheck, nameOf, namesOf, reporting } from "./member-check.ts";
 import { emptyMemberFinding } from "./self-managed-checks.ts";
 
 const CORRECT_URL = "correct its address: cairn ctl member update ID --peer-urls=URL";
+const CHECK_ROUTE =
+  "Both members are running, so check the firewall, the routes, any proxy and the name resolution " +
+  "between them. To see the peer URLs, run: cairn ctl member list -w table";
+/** A restart of a peer breaks each connection to it once, so more breaks than this show a problem of the link. */
+const BREAKS_MAX = 4;
+/** The time for which members count broken connections. */
+const BREAKS_SECONDS = 60;
 
 /** Errors that show that something responds at the peer URL. A plain restart or an empty disk would not fix them. */
 const REMEDIES: readonly (readonly [error: RegExp, remedy: string])[] = [
@@ -43,7 +51,10 @@ interface Failure {
 export const peers: ClusterCheck = {
   name: "peers",
   question: "Can the members connect to each other's peer URLs?",
-  look: (facts) => [...Map.groupBy(failuresOf(facts), ({ to }) => to.id).values()].map(findingOf),
+  look: (facts) => [
+    ...[...Map.groupBy(failuresOf(facts), ({ to }) => to.id).values()].map(findingOf),
+    ...breakFindings(facts),
+  ],
 };
 
 /** Returns whether the check `peers` explains why this member is cut off, so that other checks need not guess. */
@@ -58,7 +69,9 @@ function failuresOf(facts: ClusterFacts): Failure[] {
     (from.report.peerProblems ?? []).flatMap((problem): Failure[] => {
       const to = facts.members.find(({ id }) => hexId(id) === problem.memberId);
       if (to === undefined || emptyMemberFinding(to, facts) !== null) return [];
-      const remedy = remedyOf(problem, facts);
+      // The check of the members quotes the error for a member that is down.
+      const persists = isRunning(to, facts) && !hasJustStarted(from) && !hasJustStarted(to);
+      const remedy = remedyOf(problem, facts) ?? (persists ? CHECK_ROUTE : undefined);
       return remedy === undefined ? [] : [{ from, to, problem, remedy }];
     }),
   );
@@ -66,7 +79,36 @@ function failuresOf(facts: ClusterFacts): Failure[] {
   const hasLeader = ({ report }: MemberFacts): boolean => Boolean(report?.leader);
   const isMutual = ({ from, to }: Failure): boolean =>
     failures.some((other) => other.from.id === to.id && other.to.id === from.id);
-  return failures.filter((each) => hasLeader(each.from) || !hasLeader(each.to) || !isMutual(each));
+  return failures
+    .filter(
+      (each) =>
+        hasLeader(each.from) ||
+        !hasLeader(each.to) ||
+        !isMutual(each) ||
+        each.remedy === CHECK_ROUTE,
+    )
+    .sort((a, b) => Number(hasLeader(a.to)) - Number(hasLeader(b.to)));
+}
+
+/** Reports connections that can be opened, but do not last. */
+function breakFindings(facts: ClusterFacts): Finding[] {
+  const failed = failuresOf(facts);
+  return reporting(facts).flatMap((from) =>
+    (from.report.links ?? []).flatMap(({ memberId, failures, failure }): Finding[] => {
+      const to = facts.members.find(({ id }) => id === memberId);
+      if (to === undefined || failures <= BREAKS_MAX || !isRunning(to, facts)) return [];
+      if (failed.some((each) => each.from.id === from.id && each.to.id === to.id)) return [];
+      const what =
+        `The connections from ${nameOf(from)} to ${nameOf(to)} broke ` +
+        `${failures} times within the last minute: ${failure}.`;
+      const uptime = to.report?.uptimeSeconds ?? Infinity;
+      const mayHaveRestarted =
+        uptime < Math.min(BREAKS_SECONDS, (from.report.uptimeSeconds ?? 0) - 1);
+      if (!mayHaveRestarted) return [{ severity: "risk", what, remedy: CHECK_ROUTE }];
+      const remedy = `${nameOf(to)} started ${uptime} s ago. Unless you restarted it, read its log.`;
+      return [{ severity: "note", what, remedy }];
+    }),
+  );
 }
 
 function remedyOf(

@@ -99,6 +99,7 @@ export const access: ClusterCheck = {
 
 function isOpenToOthers(endpoint: string, { isAskedAnonymously }: ClusterFacts): boolean {
   const { protocol, hostname } = new URL(endpoint);
-  const needsNoCertificate = protocol === "http:" || (protocol === "https:" && isAskedAnonymously);
+  const needsNoCertificate =
+    protocol === "http:" || (protocol === "https:" && isAskedAnonymously === true);
   return needsNoCertificate && !/^(localhost|127\..*|\[::1\])$/.test(hostname);
 }

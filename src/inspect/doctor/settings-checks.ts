@@ -1,8 +1,9 @@
 /** Checks the members' settings, and compares those that affect the whole cluster. */
 import { RUNTIME_FLAGS } from "../../base/runtime-flags.ts";
-import type { ClusterFacts, MemberFacts, MemberReport } from "./cluster-facts.ts";
+import type { ClusterFacts, MemberFacts } from "./cluster-facts.ts";
 import type { Finding } from "./finding.ts";
 import { type ClusterCheck, each, namesOf, reporting } from "./member-check.ts";
+import type { MemberReport } from "./member-report.ts";
 
 /** Returns the value that is in effect on a member; undefined if the member does not report it. */
 export function settingOf({ diagnostics }: MemberReport, name: string): string | undefined {
@@ -63,7 +64,7 @@ const RELATED: ReadonlyMap<string, string> = new Map([
 ]);
 
 const syncs = each("settings", "Are the members' settings safe and equal?", (report, name) => {
-  if (report.isSynced) return null;
+  if (report.isSynced !== false) return null;
   const what = `${name} runs with --unsafe-no-fsync, so a power failure can lose acknowledged writes.`;
   return { severity: "fault", what, remedy: "Start it without --unsafe-no-fsync." };
 });

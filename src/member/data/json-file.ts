@@ -1,9 +1,9 @@
 /** Reads and atomically replaces the small JSON files beside a member's data. */
 import type * as z from "zod/mini";
 import { utf8, utf8Text } from "../../base/bytes.ts";
+import { jsonText } from "../../base/json-ids.ts";
 import { parseStored } from "../../base/stored-json.ts";
 import type { Disk } from "../../io/index.ts";
-import { jsonText } from "./json-ids.ts";
 
 /** Returns null if there is no such file. Throws DiskError, NewerFormat. */
 export function readJsonFile<Value>(

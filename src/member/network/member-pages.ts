@@ -26,7 +26,10 @@ export function memberPages(parts: PageParts, probes: ProbePages): FetchHandler 
   const pages = [
     ...probes.routes,
     versionPart(services.health),
-    debugVarsPart((query) => debugVariables(parts, query)),
+    debugVarsPart(clock, async (query, context) => ({
+      ...(await debugVariables(parts, query)),
+      ...(await cluster.variables(query, context)),
+    })),
     debugTopPart(clock, member.readTop),
   ];
   const tracer = parts.tracing?.tracer ?? null;

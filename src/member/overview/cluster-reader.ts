@@ -4,7 +4,7 @@
  */
 
 import type { ClusterOverview } from "../../api/answers/index.ts";
-import type { EtcdError } from "../../api/index.ts";
+import { type CallContext, EtcdError } from "../../api/index.ts";
 import type { TopCaller } from "../../http/index.ts";
 import type { EdgeParts } from "../network/edge-parts.ts";
 import type { ClusterView } from "./cluster-view.ts";
@@ -31,6 +31,19 @@ export class ClusterReader {
 
   async read(caller: TopCaller): Promise<ClusterOverview | EtcdError> {
     return (await this.#load()).read(caller);
+  }
+
+  /** Returns the variable `reports` of /debug/vars, if it is asked for by a caller who may read /cluster. */
+  async variables(
+    query: URLSearchParams,
+    context: () => CallContext | EtcdError,
+  ): Promise<{ reports?: unknown }> {
+    if (!query.has("reports")) return {};
+    const { access } = this.#parts.member;
+    const caller = context();
+    if (caller instanceof EtcdError || (access.isOn() && access.refuse(caller, "root") !== null))
+      return {};
+    return { reports: await (await this.#load()).reports(query.get("reports") === "all") };
   }
 
   #load(): Promise<ClusterView> {

@@ -4,18 +4,26 @@
  */
 
 import type { ClusterOverview } from "../../api/answers/index.ts";
-import { EtcdError, type SpaceUse } from "../../api/index.ts";
+import { EtcdError } from "../../api/index.ts";
 import { EMPTY_BYTES } from "../../base/bytes.ts";
+import { jsonText } from "../../base/json-ids.ts";
 import type { TopCaller } from "../../http/index.ts";
-import { isSpaceScarce } from "../../inspect/doctor/index.ts";
+import {
+  clockAheadMs,
+  type Fact,
+  needsPrefixes,
+  type PrefixFacts,
+  UNKNOWN,
+} from "../../inspect/doctor/index.ts";
 import type { PeerAnswer } from "../../peer/index.ts";
-import type { Member } from "../../state/cluster/index.ts";
+import { hexId, type Member } from "../../state/cluster/index.ts";
 import type { EdgeParts } from "../network/edge-parts.ts";
 import { decodeAnswer, encodeAnswer, type MemberAnswer } from "./member-answer.ts";
 import { overviewOf, type SeenMember } from "./overview-of.ts";
 import { ownAnswer } from "./own-answer.ts";
 
-const ANSWER_MS = 250;
+/** A peer has one election timeout to respond, but no more than this, so that the caller does not time out. */
+const ANSWER_MS_MAX = 5000;
 /** Time for which the members' answers are used again. */
 const KEPT_MS = 1000;
 
@@ -52,10 +60,7 @@ export class ClusterView {
     const refused = isAuthEnabled ? access.refuse(caller.context, "root") : null;
     if (refused !== null) return refused;
     const seen = await this.#look();
-    const isScarce = seen.some(
-      ({ report }) =>
-        report !== null && (isSpaceScarce(report) || report.isDiskFull || report.isMemoryFull),
-    );
+    const isScarce = seen.some(({ report }) => report !== null && needsPrefixes(report));
     const { last } = state.membership.restores;
     return overviewOf({
       seen,
@@ -68,10 +73,19 @@ export class ClusterView {
       isAuthEnabled,
       user: access.userName(caller.context) || null,
       // Finding the largest prefixes takes a while.
-      space: isScarce ? await this.#space(caller) : [],
+      space: isScarce ? await this.#space(caller) : UNKNOWN,
       archive: config.archive,
       archiveRetentionMs: config["archive-retention"],
     });
+  }
+
+  /** Returns the reports for `doctor` by member ID, as a JSON value. */
+  async reports(includesPeers: boolean): Promise<unknown> {
+    const members = includesPeers
+      ? await this.#look()
+      : [{ id: this.#parts.member.memberId, answer: this.#ownAnswer() }];
+    const reports = members.map(({ id, answer }) => [hexId(id), answer?.report]);
+    return JSON.parse(jsonText(Object.fromEntries(reports)));
   }
 
   #ownAnswer(): MemberAnswer {
@@ -79,10 +93,14 @@ export class ClusterView {
   }
 
   /** Returns the largest prefixes, but only to callers that may see /debug/top. */
-  async #space(caller: TopCaller): Promise<readonly SpaceUse[]> {
-    const { promise, resolve } = Promise.withResolvers<readonly SpaceUse[]>();
+  async #space(caller: TopCaller): Promise<Fact<PrefixFacts>> {
+    const { promise, resolve } = Promise.withResolvers<Fact<PrefixFacts>>();
     this.#parts.member.readTop(caller, (report) =>
-      resolve(report instanceof EtcdError ? [] : report.space),
+      resolve(
+        report instanceof EtcdError
+          ? UNKNOWN
+          : { prefixes: report.space, unattributedBytes: report.unattributedBytes },
+      ),
     );
     return promise;
   }
@@ -101,6 +119,7 @@ export class ClusterView {
     const { member, transport, clock, config } = this.#parts;
     const isItself = each.id === member.memberId;
     const isReachable = isItself || !Number.isNaN(transport.activeSinceMs(each.id));
+    const askedMs = clock.wallMs();
     const answer = isItself ? this.#ownAnswer() : isReachable ? await this.#ask(each.id) : null;
     const { id, name, isLearner, clientUrls } = each;
     return {
@@ -114,13 +133,18 @@ export class ClusterView {
       report:
         answer === null
           ? null
-          : { ...answer.report, clockAheadMs: isItself ? 0 : answer.wallMs - clock.wallMs() },
+          : {
+              ...answer.report,
+              isUpToDate: UNKNOWN,
+              clockAheadMs: clockAheadMs(answer.wallMs, askedMs, clock.wallMs()),
+            },
     };
   }
 
   #ask(id: bigint): Promise<MemberAnswer | null> {
     const { promise, resolve } = Promise.withResolvers<MemberAnswer | null>();
-    this.#parts.transport.request(id, this.#question, EMPTY_BYTES, ANSWER_MS, (answer) => {
+    const timeoutMs = Math.min(this.#parts.config["election-timeout"], ANSWER_MS_MAX);
+    this.#parts.transport.request(id, this.#question, EMPTY_BYTES, timeoutMs, (answer) => {
       if (answer === null) this.#silent.add(id);
       else this.#silent.delete(id);
       resolve(answer === null ? null : decodeAnswer(answer.body));

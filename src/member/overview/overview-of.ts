@@ -1,15 +1,19 @@
 /** Puts what the members told into words and numbers. */
 
 import type { ClusterOverview } from "../../api/answers/index.ts";
-import { ALARM_NAMES, type LoadReport, type SpaceUse } from "../../api/index.ts";
+import { ALARM_NAMES, type LoadReport } from "../../api/index.ts";
 import {
   CLUSTER_CHECKS,
+  type ClusterFacts,
   clusterSummary,
   expiryDate,
   expiryName,
+  type Fact,
   findingsOf,
+  isConnectedToAPeer,
   type MemberFacts,
   needsAction,
+  UNKNOWN,
   withWarnings,
 } from "../../inspect/doctor/index.ts";
 import { type Alarm, hexId } from "../../state/cluster/index.ts";
@@ -28,7 +32,7 @@ export interface SeenCluster {
   readonly lastRestore: ClusterOverview["lastRestore"];
   readonly isAuthEnabled: boolean;
   readonly user: string | null;
-  readonly space: readonly SpaceUse[];
+  readonly space: ClusterFacts["space"];
   /** Address of the archive, or "". */
   readonly archive: string;
   readonly archiveRetentionMs: number;
@@ -37,18 +41,21 @@ export interface SeenCluster {
 export function overviewOf(cluster: SeenCluster): ClusterOverview {
   const { seen, isOfEtcd, nowMs, isAuthEnabled, user, space, archive } = cluster;
   const alarms = cluster.alarms.map(({ memberId, type }) => ({ memberID: memberId, alarm: type }));
-  const facts = {
+  const facts: ClusterFacts = {
+    views: UNKNOWN,
     nowMs,
     members: seen,
     isOfEtcd,
     alarms,
     hasQuorum: quorumOf(seen),
-    downIds: seen.filter(({ problem }) => problem !== null).map(({ id }) => id),
+    downIds: seen
+      .filter(({ id, problem }) => problem !== null && !isConnectedToAPeer(id, seen))
+      .map(({ id }) => id),
     isAuthEnabled,
-    isAskedAnonymously: false,
+    isAskedAnonymously: UNKNOWN,
     space,
   };
-  const findings = findingsOf(CLUSTER_CHECKS, facts).filter(needsAction).map(withWarnings);
+  const findings = findingsOf(CLUSTER_CHECKS, facts).map(withWarnings).filter(needsAction);
   const answers = seen.flatMap(({ answer }) => (answer === null ? [] : [answer]));
   const reports = answers.map(({ report }) => report);
   const leader = reports.find((report) => report.leader !== 0n)?.leader;
@@ -71,14 +78,14 @@ export function overviewOf(cluster: SeenCluster): ClusterOverview {
       isReachable: member.problem === null,
       ...(member.answer === null ? {} : stateOf(member.answer, appliedIndex)),
     })),
-    revision: newest.revision,
+    revision: newest.revision ?? 0,
     lastRestore: cluster.lastRestore,
-    keys: newest.keys,
+    keys: newest.keys ?? 0,
     alarms: cluster.alarms.map(({ memberId, type }) => ({
       name: ALARM_NAMES.get(type) ?? String(type),
       member: hexId(memberId),
     })),
-    quotaBytes: newest.quotaBytes === 0 ? null : newest.quotaBytes,
+    quotaBytes: newest.quotaBytes || null,
     load: joinedLoad(answers.map(({ load }) => load)),
     certificates: seen.flatMap(({ name, report }) =>
       (report?.expiries ?? []).map((expiry) => ({
@@ -101,11 +108,11 @@ export function overviewOf(cluster: SeenCluster): ClusterOverview {
   };
 }
 
-/** Returns null if a leader is known but too few voters answer, as it is just after they have failed. */
-function quorumOf(seen: readonly SeenMember[]): boolean | null {
+/** The result is unknown if a leader is known but too few voters answer, as it is just after they have failed. */
+function quorumOf(seen: readonly SeenMember[]): Fact<boolean> {
   if (seen.every(({ report }) => report === null || report.leader === 0n)) return false;
   const voters = seen.filter(({ isLearner }) => !isLearner);
-  return 2 * voters.filter(({ report }) => report !== null).length > voters.length ? true : null;
+  return 2 * voters.filter(({ report }) => report !== null).length > voters.length ? true : UNKNOWN;
 }
 
 function stateOf({ report, uptimeSeconds, dbBytes, load }: MemberAnswer, newestIndex: number) {

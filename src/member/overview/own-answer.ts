@@ -1,8 +1,15 @@
 /** Collects what this member tells about itself. */
-import type { ArchiveState } from "../../api/index.ts";
+import type { ArchiveState, LoadReport } from "../../api/index.ts";
 import { CAIRN_VERSION } from "../../base/version.ts";
-import { type ArchiveReport, latenciesOf } from "../../inspect/doctor/index.ts";
+import {
+  type ArchiveReport,
+  type Fact,
+  type LinkReport,
+  latenciesOf,
+  UNKNOWN,
+} from "../../inspect/doctor/index.ts";
 import { processSample } from "../../io/bun/index.ts";
+import { type PeerTransport, SocketPeerTransport } from "../../peer/index.ts";
 import { diagnosticsOf } from "../monitoring/diagnostics.ts";
 import { peerSamples } from "../monitoring/peer-samples.ts";
 import { archiveDigest } from "../monitoring/shown-settings.ts";
@@ -15,6 +22,28 @@ import { isCutOff } from "./member-status.ts";
 
 /** The console asks every few seconds, and each check costs requests to the archive's store. */
 const ACCESS_AGE_MS_MAX = 60_000;
+/** Syncs that are older say nothing about the disk's present state. */
+const RECENT_SYNC_SECONDS = 120;
+
+function linksOf(transport: PeerTransport): Fact<LinkReport[]> {
+  if (!(transport instanceof SocketPeerTransport)) return UNKNOWN;
+  const known = (ms: number): Fact<number> => (Number.isNaN(ms) ? UNKNOWN : ms);
+  return transport.statistics().map(({ member, isActive, roundTrips, recentFailures }) => ({
+    memberId: member,
+    isConnected: isActive,
+    roundTripMs: known(roundTrips.urgentMs),
+    queuedRoundTripMs: known(roundTrips.bulkMs),
+    fastestRoundTripMs: known(roundTrips.minimumMs),
+    failures: recentFailures.count,
+    failure: recentFailures.reason,
+  }));
+}
+
+/** Returns the worst recent 99th percentile of the sync latency. */
+function recentTailSeconds({ diskSyncP99Ms, history }: LoadReport): number {
+  const steps = history.diskSyncP99Ms.slice(-RECENT_SYNC_SECONDS / history.stepSeconds);
+  return Math.max(diskSyncP99Ms, ...steps) / 1000;
+}
 
 function archiveReportOf(archive: ArchiveState): ArchiveReport {
   const proof = archive.proof();
@@ -35,27 +64,37 @@ export function ownAnswer(
 ): MemberAnswer {
   const sample = member.sample();
   const { startSeconds, openFiles, openFilesMax } = processSample();
-  const { walFsyncSeconds, archive } = member.state.instruments;
+  const { walFsyncSeconds, recentSyncSeconds, archive } = member.state.instruments;
   // The caller cannot wait for the store, so it gets the result with its next request.
   void archive?.checkAccess(ACCESS_AGE_MS_MAX);
   const roundTrips = peerSamples(transport).map(({ roundTripSeconds }) => roundTripSeconds);
   const wallMs = clock.wallMs();
+  const uptimeSeconds = startSeconds && Math.round(wallMs / 1000 - startSeconds);
+  const load = member.load();
+  const { syncSeconds, roundTripSeconds } = latenciesOf(walFsyncSeconds, roundTrips);
   return {
     wallMs,
-    uptimeSeconds: Math.round(wallMs / 1000 - (startSeconds ?? wallMs / 1000)),
+    uptimeSeconds: uptimeSeconds ?? 0,
     ledSeconds,
     dbBytes: sample.databaseFileBytes,
-    load: member.load(),
+    load,
     report: {
       version: CAIRN_VERSION,
       leader: member.state.node.leader(),
       isCutOff: isCutOff({ member, transport }),
+      isBehind: sample.isBehind,
+      awaitsRestore: member.awaitsRestore(),
+      uptimeSeconds,
+      requestsPerSecond: load.requestsPerSecond,
+      fileBytes: sample.databaseFileBytes,
       appliedIndex: sample.proposalsAppliedIndex,
       inUseBytes: sample.databaseBytesInUse,
       quotaBytes: Number.isFinite(sample.quotaBytes) ? sample.quotaBytes : 0,
       reclaimableBytes: sample.reclaimableBytes,
       space: sample.space,
       isDiskFull: sample.isDiskFull,
+      disks: [...sample.disks],
+      held: [...sample.held],
       compactedWhenFullSeconds: sample.compactedWhenFullSeconds,
       prefixQuotas: [...sample.prefixQuotas],
       revision: sample.currentRevision,
@@ -67,10 +106,17 @@ export function ownAnswer(
       peerProblems: peerProblemsOf({ member, config, transport }),
       diskFreeBytes: sample.diskFreeBytes,
       stalledSeconds: sample.diskStalledSeconds,
-      ...latenciesOf(walFsyncSeconds, roundTrips),
+      // The histogram covers the whole life of the process, so it would keep blaming a disk that has recovered.
+      syncSeconds: syncSeconds && Math.min(syncSeconds, recentTailSeconds(load)),
+      recentSyncSeconds: recentSyncSeconds.since(clock.monotonicMs() - RECENT_SYNC_SECONDS * 1000),
+      roundTripSeconds,
+      links: linksOf(transport),
+      snapshotTransfers: [...sample.snapshotTransfers],
+      electionMs: config["election-timeout"],
       heartbeatMs: config["heartbeat-interval"],
-      openFiles: openFiles ?? 0,
-      openFilesMax: openFilesMax ?? Number.MAX_SAFE_INTEGER,
+      tickDelayMs: sample.tickDelayMs,
+      openFiles,
+      openFilesMax,
       pendingEvents: sample.pendingEvents,
       hasUnusableTlsFiles: hasUnusableTlsFiles(certificates),
       expiries: expiriesOf(certificates),

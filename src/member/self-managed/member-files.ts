@@ -1,10 +1,10 @@
 /** Files of a self-managed member that has no log yet, or has given its log up. */
 import * as z from "zod/mini";
+import { JSON_ID } from "../../base/json-ids.ts";
 import { FORMER_MEMBER, memberPaths } from "../../base/member-paths.ts";
 import type { Identity } from "../../self-managed/index.ts";
 import type { MemberOptions } from "../../server/index.ts";
 import { readJsonFile, removeFile, writeJsonFile } from "../data/json-file.ts";
-import { JSON_ID } from "../data/json-ids.ts";
 import { moveMemberAside } from "../data/move-member.ts";
 import { IDENTITY } from "./survey.ts";
 

@@ -3,6 +3,7 @@
  * certificates are required, and it also proves that the caller knows the cluster's token.
  */
 import type * as z from "zod/mini";
+import { jsonText } from "../../base/json-ids.ts";
 import type { ListenerOptions } from "../../http/index.ts";
 import { newBunDigest } from "../../io/bun/index.ts";
 import { lookupSrv, Nameservers, type SrvResolver, srvUrl } from "../../io/dns/index.ts";
@@ -10,7 +11,6 @@ import type { Clock } from "../../io/index.ts";
 import { checkJoinSecret, fetchPeerPage, PEER_PATH, refuseUpgrade } from "../../peer/index.ts";
 import type { PeerState } from "../../self-managed/index.ts";
 import { memberCertificateProblem } from "../../tls/index.ts";
-import { jsonText } from "../data/json-ids.ts";
 import { tlsFilesOf } from "../options-of-config.ts";
 import type { Config } from "../settings/flag-table.ts";
 import { SRV_PREFIX } from "../settings/self-managed-checks.ts";

@@ -3,13 +3,13 @@
  * its application to join.
  */
 import * as z from "zod/mini";
+import { JSON_ID } from "../../base/json-ids.ts";
 import type { Clock } from "../../io/index.ts";
 import type { Founder, Identity, PeerState, Surveyed } from "../../self-managed/index.ts";
 import type { MemberOptions } from "../../server/index.ts";
 import { parseInitialCluster, parsePeerUrls } from "../../state/cluster/index.ts";
 import { MEMBER_URL_LENGTH_MAX, MEMBER_URLS_MAX } from "../../state/machine/index.ts";
 import { GracePeriod } from "../cluster/grace-period.ts";
-import { JSON_ID } from "../data/json-ids.ts";
 
 /** Interval at which a member with data announces itself to the members that it is not connected to. */
 export const ANNOUNCE_MS = 500;

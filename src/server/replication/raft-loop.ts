@@ -132,6 +132,11 @@ export class RaftLoop {
     });
   }
 
+  /** Returns the average delay of the latest ticks, or undefined for a lone member, which has none. */
+  tickDelayMs(): number | undefined {
+    return this.#options.node.raft.isAlone() ? undefined : this.#ticker.delayMs;
+  }
+
   start(): void {
     this.#ticker.wake();
     this.wake();

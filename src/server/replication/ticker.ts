@@ -9,6 +9,10 @@
 import type { Clock, Timer } from "../../io/index.ts";
 
 const MISSED_TICKS_MAX = 2;
+/** Number of ticks over which the delay is averaged. */
+const AVERAGED_TICKS = 16;
+/** A longer delay counts as this one, so that a single suspension does not look like a lasting overload. */
+const AVERAGED_DELAY_MS_MAX = 700;
 
 export interface TickerOptions {
   readonly clock: Clock;
@@ -23,6 +27,8 @@ export interface TickerOptions {
 }
 
 export class Ticker {
+  /** Moving average of the time by which ticks are late. */
+  delayMs = 0;
   readonly #options: TickerOptions;
   #timer: Timer | null = null;
   /** Due time of the last tick. */
@@ -50,6 +56,8 @@ export class Ticker {
     if (due <= 0) return;
     const gapMs = nowMs - this.#tickedMs;
     this.#tickedMs += due * intervalMs;
+    const delayMs = Math.min(gapMs - intervalMs, AVERAGED_DELAY_MS_MAX);
+    this.delayMs += (delayMs - this.delayMs) / AVERAGED_TICKS;
     if (due > 1) late(gapMs);
     if (due > MISSED_TICKS_MAX) {
       missed(due - MISSED_TICKS_MAX);

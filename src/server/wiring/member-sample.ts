@@ -27,6 +27,8 @@ export function sampleOf(options: MemberOptions, parts: BuiltParts): MemberSampl
     slowReadIndexesTotal: parts.reads.slowCount,
     slowApplyTotal: parts.applyObserver.slowCount,
     heartbeatSendFailuresTotal: parts.loop.lateHeartbeats,
+    isBehind: parts.applyStall.cause !== null,
+    tickDelayMs: parts.loop.tickDelayMs(),
     snapshotAppliesInProgress: parts.loop.installing,
     snapshotTransfers: parts.snapshotSender.sample(),
     diskStallsTotal: parts.diskWatch.stalls,

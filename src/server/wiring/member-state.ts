@@ -49,6 +49,7 @@ export function openState(options: MemberOptions, hooks: LeaderHooks = {}): Memb
       written: (seconds) => instruments.walWriteSeconds.observe(seconds),
       synced: (seconds) => {
         instruments.walFsyncSeconds.observe(seconds);
+        instruments.recentSyncSeconds.add(seconds, options.clock.monotonicMs());
         warnOfSlowSync(options.logger, seconds * 1000);
       },
       unprepared: (error) => {

@@ -4,8 +4,8 @@ import { errNotSupportedForLearner, GrpcCode, type StatusResponse } from "../../
 import { type FakeCall, FakeMember } from "../../../client/testing/fake-member.ts";
 import { runControl } from "../run-control.ts";
 import { runOurs } from "../testing/reference-program.ts";
-import { reportOf } from "./cluster-facts.ts";
 import { MetricsPage } from "./metrics-page.ts";
+import { reportOf } from "./report-from-metrics.ts";
 
 const PAGE = `
 etcd_debugging_mvcc_current_revision 2e+06
@@ -27,7 +27,7 @@ test("a member is known by its status and its metrics", () => {
     dbSizeInUse: 5,
     errors: [] as string[],
   } as StatusResponse;
-  const report = reportOf(status, new MetricsPage(PAGE), { "unsafe-no-fsync": true });
+  const report = reportOf(status, new MetricsPage(PAGE), { settings: { "unsafe-no-fsync": true } });
   expect(report).toMatchObject({
     appliedIndex: 7,
     revision: 2e6,
@@ -37,7 +37,7 @@ test("a member is known by its status and its metrics", () => {
     ],
     syncSeconds: expect.closeTo(0.2368, 4),
     openFiles: 20,
-    openFilesMax: Number.POSITIVE_INFINITY,
+    openFilesMax: undefined,
     isSynced: false,
   });
 });
@@ -53,7 +53,7 @@ ${name}{To="b",le="0.3"} 100
 ${name}{To="b",le="+Inf"} 100
 `;
   const report = reportOf({ errors: [] }, new MetricsPage(page), {});
-  expect(report.roundTripSeconds).toBeCloseTo(0.2);
+  expect(report.roundTripSeconds).toBe(0.1);
 });
 
 test.each([

@@ -97,6 +97,8 @@ async function clusterFindings(session: Session, unchecked: string[]): Promise<N
       return await findingsThroughLearner(session, unchecked);
     }
     if (error.code === GrpcCode.DataLoss) return [isCorrupt(errorText(error))];
+    const waiting = await waitingFindings(session, errorText(error));
+    if (waiting.length > 0) return waiting;
     const isLoginFailure = !isLoggedIn && session.reached.size > 0;
     if (isLoginFailure || !isLostAnswer(error)) {
       const [login, quorum] = [loginFails(errorText(error)), await quorumFinding(session)];
@@ -105,8 +107,7 @@ async function clusterFindings(session: Session, unchecked: string[]): Promise<N
     }
     const { endpoints, failures } = session;
     const problems = endpoints.map((endpoint) => failures.get(endpoint) ?? errorText(error));
-    const waiting = await waitingFindings(session);
-    return waiting.length > 0 ? waiting : [nobodyAnswers(endpoints, problems)];
+    return [nobodyAnswers(endpoints, problems)];
   }
 }
 

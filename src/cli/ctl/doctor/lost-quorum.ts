@@ -1,6 +1,7 @@
 /** Recognizes a lost quorum without a login, which itself needs a quorum. */
 import type { MemberStatus } from "../../../api/answers/index.ts";
 import {
+  CHECK_DISK,
   cutOffFinding,
   lostQuorumFinding,
   type NamedFinding,
@@ -21,6 +22,10 @@ export async function quorumFinding(session: Session): Promise<NamedFinding | nu
 
 function findingOf(view: View): NamedFinding | null {
   const { hasLeader, voters, connectedVoters = 0, management } = view;
+  if (view.isDiskStalled) {
+    const what = `The disk of ${view.name} takes longer than an election timeout to sync its log.`;
+    return { check: "disk", severity: "fault", what, remedy: CHECK_DISK };
+  }
   // A voter forgets a leader that has gone silent, so one that knows a leader is no evidence of a lost quorum.
   if (hasLeader && view.isLearner === false) {
     return view.isCutOff

@@ -1,19 +1,34 @@
-/** Finds out what the members without data are waiting for. */
-import type { NamedFinding } from "../../../inspect/doctor/index.ts";
+/** Finds out what the members that serve no requests are waiting for. */
+import { type NamedFinding, waitingForSpaceFinding } from "../../../inspect/doctor/index.ts";
 import { memberPage } from "../member-page.ts";
 import type { Session } from "../session.ts";
 
 export const WAITING = /^this member has no data: (.+)/;
+const WAITING_FOR_SPACE = /the member is waiting for disk space: [^"\n]*/;
+const NO_RESPONSE = /refused|deadline exceeded|timeout|timed out/;
 
-/** Such a member keeps its client URLs closed, and responds with status 503 on its peer and metrics URLs. */
-export async function waitingFindings(session: Session): Promise<NamedFinding[]> {
-  const endpoints = session.endpoints.filter((each) => session.failures.get(each)?.includes("503"));
-  const pages = await Promise.all(endpoints.map((each) => memberPage(session, each, "/readyz")));
-  return pages.flatMap(({ text }, at): NamedFinding[] => {
-    const activity = WAITING.exec(text)?.[1];
-    if (activity === undefined) return [];
-    const what = `The member at ${endpoints[at]} has no data: ${activity}.`;
+/** Returns the reason that a member gives on its pages after it has rejected a request with `failure`, or null. */
+export async function waitingReason(
+  session: Session,
+  endpoint: string,
+  failure: string,
+): Promise<string | null> {
+  if (NO_RESPONSE.test(failure)) return null;
+  const { text } = await memberPage(session, endpoint, "/readyz");
+  return (WAITING.exec(text) ?? WAITING_FOR_SPACE.exec(text))?.[0] ?? null;
+}
+
+/** A member without data keeps its client URLs closed, and responds with status 503 on its peer and metrics URLs. */
+export async function waitingFindings(session: Session, error: string): Promise<NamedFinding[]> {
+  const findings = session.endpoints.map(async (endpoint): Promise<NamedFinding[]> => {
+    const reason = await waitingReason(session, endpoint, session.failures.get(endpoint) ?? error);
+    if (reason === null) return [];
+    const subject = `The member at ${endpoint}`;
+    const ofSpace = waitingForSpaceFinding(subject, reason);
+    if (ofSpace !== null) return [{ check: "room", ...ofSpace }];
+    const what = `${subject} has no data: ${WAITING.exec(reason)![1]}.`;
     const remedy = "It opens its client URLs when it has joined a cluster.";
     return [{ check: "members", severity: "fault", what, remedy }];
   });
+  return (await Promise.all(findings)).flat();
 }

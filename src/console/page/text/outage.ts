@@ -59,6 +59,12 @@ export function outageOf(status: MemberStatus): Outage | null {
       cause: "Keys can still be read and deleted while the NOSPACE alarm is active.",
     };
   }
+  if (status.isDiskFull) {
+    return {
+      consequence: `Writes may be rejected: ${name} reports a full disk.`,
+      cause: "Keys can still be read and deleted.",
+    };
+  }
   if (status.isDiskStalled) {
     return {
       consequence: `Writes may time out: the disk of ${name} is stalled.`,

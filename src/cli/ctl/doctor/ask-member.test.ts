@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test";
-import { versionOf } from "./cluster-facts.ts";
+import { versionOf } from "./ask-member.ts";
 
 test("two releases of cairn with the same API version have different versions", () => {
   const page = (cairn) => ({ text: JSON.stringify({ etcdserver: "3.7.1", cairn }) });

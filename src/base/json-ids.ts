@@ -1,6 +1,6 @@
 /** Member and cluster IDs in JSON, whose numbers cannot hold 64 bits. They are hexadecimal strings. */
 import * as z from "zod/mini";
-import { hexId } from "../../base/hex-id.ts";
+import { hexId } from "./hex-id.ts";
 
 export const JSON_ID = z.pipe(
   z.string().check(z.regex(/^[0-9a-f]{1,16}$/)),

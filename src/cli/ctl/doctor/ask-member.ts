@@ -1,0 +1,175 @@
+/** Asks one member for its report. A member that does not respond is a result, not an error. */
+import type { MemberStatus } from "../../../api/answers/index.ts";
+import { EtcdError, type StatusResponse } from "../../../api/index.ts";
+import { hexId } from "../../../base/hex-id.ts";
+import { ETCD_VERSION } from "../../../base/version.ts";
+import {
+  clockAheadMs,
+  type Fact,
+  type MemberFacts,
+  type MemberReport,
+  type OwnReport,
+  ownReport,
+  UNKNOWN,
+} from "../../../inspect/doctor/index.ts";
+import { onlyWith } from "../endpoint-commands.ts";
+import { type MemberPage, memberPage } from "../member-page.ts";
+import { errorText, isLostAnswer, type Session } from "../session.ts";
+import { MetricsPage } from "./metrics-page.ts";
+import { reportOf, type Variables } from "./report-from-metrics.ts";
+import { waitingReason } from "./waiting-members.ts";
+
+export interface MemberResult extends Pick<MemberFacts, "problem" | "report"> {
+  readonly isOfEtcd?: boolean;
+  /** Whether another member responded, as happens if several advertise localhost or a load balancer. */
+  readonly isOtherMember?: boolean;
+}
+
+/** Adds a sentence to `unchecked` for each page that cannot be read. */
+export async function askMember(
+  session: Session,
+  id: bigint,
+  endpoint: string | undefined,
+  unchecked: string[],
+): Promise<MemberResult> {
+  if (endpoint === undefined) return { problem: "it has never started", report: null };
+  try {
+    return await onlyWith(session, endpoint, (client) =>
+      readMember({ ...session, client }, id, endpoint, unchecked),
+    );
+  } catch (error) {
+    const failure = session.failures.get(endpoint) ?? errorText(error);
+    return { problem: (await waitingReason(session, endpoint, failure)) ?? failure, report: null };
+  }
+}
+
+/** Returns the reports that a member gets from its peers, by member ID, for the members that cannot be asked. */
+export async function relayedReports(
+  session: Session,
+  endpoint: string,
+): Promise<Map<string, MemberReport>> {
+  const { reports } = variablesOf(await memberPage(session, endpoint, "/debug/vars?reports=all"));
+  const relayed = new Map<string, MemberReport>();
+  for (const [id, value] of Object.entries(reports ?? {})) {
+    const report = ownReport.safeParse(value).data;
+    if (report === undefined) continue;
+    const version = releaseText(ETCD_VERSION, report.version);
+    relayed.set(id, { ...report, version, isUpToDate: UNKNOWN, clockAheadMs: UNKNOWN });
+  }
+  return relayed;
+}
+
+async function readMember(
+  session: Session,
+  id: bigint,
+  endpoint: string,
+  unchecked: string[],
+): Promise<MemberResult> {
+  const { clock } = session.context;
+  const status = await session.client.maintenance.status({}, session.bounded);
+  // The request comes before the report, which then also shows what has held it up.
+  const probe = await probeLeader(session, endpoint, status);
+  const vars = await memberPage(session, endpoint, "/debug/vars?check-archive&reports=own");
+  const variables = variablesOf(vars);
+  const askedMs = clock.wallMs();
+  const page = await memberPage(session, endpoint, "/metrics");
+  // The date of a page is rounded down to seconds.
+  const aheadMs =
+    page.dateMs === null ? UNKNOWN : clockAheadMs(page.dateMs, askedMs - 1000, clock.wallMs());
+  const metrics = new MetricsPage(page.text);
+  // A load balancer may send each request to a different member.
+  const other = [
+    hexId(status.header?.member_id || id),
+    ...metrics.byLabel("etcd_server_id").keys(),
+    ...Object.keys(variables.reports ?? {}),
+  ].find((each) => each !== hexId(id));
+  if (other !== undefined) {
+    return { problem: `this URL leads to member ${other}`, report: null, isOtherMember: true };
+  }
+  const isOfEtcd = page.status === 200 && metrics.value("cairn_disk_stalled_seconds") === null;
+  let own: Fact<OwnReport> = ownReport.safeParse(variables.reports?.[hexId(id)]).data;
+  if (own === UNKNOWN) {
+    own = reportOf(
+      status,
+      metrics,
+      variables,
+      memberStatusOf(await memberPage(session, endpoint, "/status")),
+    );
+    unchecked.push(...uncheckedOf(endpoint, page, vars, !isOfEtcd && !variables.diagnostics));
+  }
+  const report: MemberReport = {
+    ...own,
+    version: versionOf(status.version, await memberPage(session, endpoint, "/version")),
+    awaitsRestore: own.awaitsRestore ?? (own.keys === 0 && (await awaitsRestore(session))),
+    isCutOff: probe.isCutOff ?? own.isCutOff,
+    isUpToDate: probe.isUpToDate,
+    clockAheadMs: aheadMs,
+  };
+  return { problem: null, report, isOfEtcd };
+}
+
+/** A member that only receives messages reports a leader, so a request has to show that it also reaches one. */
+async function probeLeader(
+  session: Session,
+  endpoint: string,
+  status: StatusResponse,
+): Promise<Pick<MemberReport, "isCutOff" | "isUpToDate">> {
+  const unknown = { isCutOff: UNKNOWN, isUpToDate: UNKNOWN };
+  // etcd 3.4 ignores `linearizable`.
+  if (status.leader === 0n || status.isLearner || status.version.startsWith("3.4.")) return unknown;
+  const { settings } = variablesOf(await memberPage(session, endpoint, "/debug/vars"));
+  const timeoutMs = Math.max(
+    session.bounded.timeoutMs ?? 0,
+    Number(settings?.["election-timeout"] ?? 0),
+  );
+  return session.client.cluster.memberList({ linearizable: true }, { timeoutMs }).then(
+    () => ({ isCutOff: false, isUpToDate: true }),
+    (error) => (isLostAnswer(error) ? { isCutOff: true, isUpToDate: false } : unknown),
+  );
+}
+
+function uncheckedOf(
+  endpoint: string,
+  metrics: MemberPage,
+  vars: MemberPage,
+  lacksDiagnostics: boolean,
+): string[] {
+  if (metrics.status !== 200) {
+    const reason = metrics.status === 0 ? metrics.text : `HTTP status ${metrics.status}`;
+    const consequence = "so its disk, memory, network and archive were not checked";
+    return [`The metrics of ${endpoint} could not be read (${reason}), ${consequence}.`];
+  }
+  if (vars.status !== 200) {
+    return [`The settings of ${endpoint} could not be read, so they were not checked.`];
+  }
+  const unknown = "its cluster-wide settings and its access to the archive are unknown";
+  return lacksDiagnostics
+    ? [`The member at ${endpoint} runs an earlier release, so ${unknown}.`]
+    : [];
+}
+
+function variablesOf({ status, text }: MemberPage): Variables {
+  return status === 200 ? JSON.parse(text) : {};
+}
+
+function releaseText(apiVersion: string, release: string): string {
+  return `${apiVersion} (cairn ${release})`;
+}
+
+/** Adds the release of cairn, because several releases implement the same version of etcd's API. */
+export function versionOf(apiVersion: string, { text }: Pick<MemberPage, "text">): string {
+  const release = /"cairn":"([\w.+-]+)"/.exec(text)?.[1];
+  return release === undefined ? apiVersion : releaseText(apiVersion, release);
+}
+
+function memberStatusOf({ status, text }: MemberPage): MemberStatus | undefined {
+  if (status !== 200 || !text.includes('"connectedVoters"')) return undefined;
+  return JSON.parse(text) as MemberStatus;
+}
+
+function awaitsRestore({ client, bounded }: Session): Promise<boolean> {
+  return client.kv.range({ key: Uint8Array.of(0), serializable: true }, bounded).then(
+    () => false,
+    (error) => error instanceof EtcdError && error.message.includes("--await-restore"),
+  );
+}

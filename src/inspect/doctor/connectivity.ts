@@ -1,0 +1,61 @@
+/** Derives which members run, from their own responses and from the connections that the others have to them. */
+import { hexId } from "../../base/hex-id.ts";
+import type { ClusterFacts, MemberFacts } from "./cluster-facts.ts";
+import { reporting } from "./member-check.ts";
+import type { MemberReport } from "./member-report.ts";
+
+const DEFAULT_ELECTION_MS = 1000;
+/** Number of election timeouts for which a member that has just started may still be connecting. */
+const STARTING_ELECTIONS = 5;
+
+export function voters({ members }: ClusterFacts): MemberFacts[] {
+  return members.filter(({ isLearner }) => !isLearner);
+}
+
+export function quorumSize(facts: ClusterFacts): number {
+  return Math.floor(voters(facts).length / 2) + 1;
+}
+
+/** Returns whether a member responds, or the cluster reports that it does. */
+export function isRunning(
+  { id, problem, report }: MemberFacts,
+  { downIds }: ClusterFacts,
+): boolean {
+  return problem === null || report !== null || downIds?.includes(id) === false;
+}
+
+export function runningVoterCount(facts: ClusterFacts): number {
+  return voters(facts).filter((member) => isRunning(member, facts)).length;
+}
+
+/** Returns whether some member has a connection to this one. A frozen member keeps its connections for a while. */
+export function isConnectedToAPeer(id: bigint, members: readonly MemberFacts[]): boolean {
+  return members.some(({ report }) =>
+    report?.links?.some(
+      ({ memberId, isConnected, queuedRoundTripMs = 0 }) =>
+        memberId === id && isConnected && queuedRoundTripMs < electionMsOf(report),
+    ),
+  );
+}
+
+/** Returns the first error that another member got when it connected to this one. */
+export function dialErrorOf({ id }: MemberFacts, facts: ClusterFacts): string | undefined {
+  return reporting(facts)
+    .flatMap(({ report }) => report.peerProblems ?? [])
+    .find(({ memberId, error }) => memberId === hexId(id) && error !== "")?.error;
+}
+
+export function electionMsOf({ electionMs }: MemberReport): number {
+  return electionMs ?? DEFAULT_ELECTION_MS;
+}
+
+export function hasJustStarted({ report }: MemberFacts): boolean {
+  if (report?.uptimeSeconds === undefined) return false;
+  return report.uptimeSeconds * 1000 < STARTING_ELECTIONS * electionMsOf(report);
+}
+
+/** Returns whether a member fails writes and linearizable reads, although enough members run. */
+export function isImpaired({ report }: MemberFacts, facts: ClusterFacts): boolean {
+  if (report === null || runningVoterCount(facts) < quorumSize(facts)) return false;
+  return report.leader === 0n || report.isCutOff === true || report.isBehind === true;
+}

@@ -1,0 +1,177 @@
+/**
+ * What a member reports about itself. Every fact is required, so that a collector cannot forget one, and is `UNKNOWN`
+ * if its source does not have it. A check finds nothing in an unknown fact.
+ */
+import * as z from "zod/mini";
+import { diagnostics, management, peerProblem } from "../../api/answers/index.ts";
+import { JSON_ID } from "../../base/json-ids.ts";
+
+/** JSON omits this value, so it is also the value of what an older member does not send. */
+export const UNKNOWN = undefined;
+export type Fact<Value> = Value | typeof UNKNOWN;
+
+/** A value that cannot be parsed, such as one of a later release, is unknown too. */
+function fact<Schema extends z.ZodMiniType>(schema: Schema): z.ZodMiniType<Fact<z.output<Schema>>> {
+  return z.catch(z.optional(schema), UNKNOWN);
+}
+
+const number = fact(z.number());
+const boolean = fact(z.boolean());
+
+/** The connections that a member opens to one peer. */
+const link = z.object({
+  memberId: JSON_ID,
+  isConnected: z.boolean(),
+  /** Recent round-trip time of heartbeats. */
+  roundTripMs: number,
+  /** Recent round-trip time behind the log entries that wait to be sent. */
+  queuedRoundTripMs: number,
+  /** Shortest round-trip time since the connection was opened. */
+  fastestRoundTripMs: number,
+  /** Number of connections that broke within the last minute, and the latest reason. */
+  failures: z.number(),
+  failure: z.string(),
+});
+
+const disk = z.object({
+  /** "database", or "log" if the write-ahead log has a disk of its own. */
+  name: z.string(),
+  isFull: z.boolean(),
+  freeBytes: number,
+  capacityBytes: number,
+  freeInodes: number,
+});
+
+/** The numbers are 0 on members that do not lead. */
+const archive = z.object({
+  /** Age of the oldest write that the archive lacks. */
+  lagSeconds: z.number(),
+  /** Time since the last restore test that passed. */
+  proofAgeSeconds: z.number(),
+  hasProofFailed: z.boolean(),
+  /** Whether the leader writes another archive than this member has. */
+  isApart: boolean,
+  /** Whether objects are missing that a restore of the latest state needs. */
+  lacksObjects: boolean,
+  /** Whether objects stay although they are older than the retention period. */
+  isRetentionStalled: boolean,
+  /** Whether the cluster writes another timeline than the current one. */
+  isNotCurrent: boolean,
+});
+
+export const ownReport = z.object({
+  /** Differs between any two releases. */
+  version: z.string(),
+  /** 0n while the member knows no leader. */
+  leader: JSON_ID,
+  /** Whether it knows a leader but cannot use it, for example because only its outgoing connections fail. */
+  isCutOff: boolean,
+  /** Whether it rejects linearizable requests, because it cannot keep up with the others. */
+  isBehind: boolean,
+  /** Whether it serves no keys because of --await-restore. */
+  awaitsRestore: boolean,
+  uptimeSeconds: number,
+  requestsPerSecond: number,
+  appliedIndex: z.number(),
+  revision: number,
+  compactRevision: number,
+  keys: number,
+
+  fileBytes: number,
+  inUseBytes: z.number(),
+  /** 0 without a space quota. */
+  quotaBytes: number,
+  /** Estimated size of the history that --compact-when-full can remove; 0 without that setting. */
+  reclaimableBytes: number,
+  space: fact(
+    z.object({
+      liveBytes: z.number(),
+      historyBytes: z.number(),
+      leaseBytes: z.number(),
+      otherBytes: z.number(),
+      pinnedBytes: z.number(),
+      logBytes: z.number(),
+    }),
+  ),
+  /** The log and the pages that are kept for something else than the member itself. They may overlap. */
+  held: fact(z.array(z.object({ kind: z.string(), holder: z.string(), bytes: z.number() }))),
+  /** Unix time at which the member last requested a compaction because it was full, or 0. */
+  compactedWhenFullSeconds: number,
+  prefixQuotas: fact(
+    z.array(z.object({ prefix: z.string(), limitBytes: z.number(), usedBytes: z.number() })),
+  ),
+  /** Whether it rejects all writes because it has reached its memory limit. */
+  isMemoryFull: boolean,
+
+  /** Whether its own disk is full, or it rejects writes because no quorum has room. */
+  isDiskFull: boolean,
+  disks: fact(z.array(disk)),
+  /** Free space for the database or for the log, whichever is less. */
+  diskFreeBytes: number,
+  /** Age of the oldest write to the log that is not synced. */
+  stalledSeconds: number,
+  /** 99th percentile of the log's sync latency, estimated from a histogram. */
+  syncSeconds: number,
+  /** Shortest of the latest few syncs of the log. */
+  recentSyncSeconds: number,
+  /** False with --unsafe-no-fsync. */
+  isSynced: boolean,
+  /** Description of corruption in its database file; null if there is none. */
+  corruption: fact(z.nullable(z.string())),
+  /** Members whose history differs from its own. */
+  divergedIds: fact(z.array(JSON_ID)),
+
+  peerProblems: fact(z.array(z.object(peerProblem.shape))),
+  links: fact(z.array(link)),
+  /** Lower bound of the median round-trip time to the slowest peer, for members without `links`. */
+  roundTripSeconds: number,
+  /** Snapshots that it is sending, or is about to retry. */
+  snapshotTransfers: fact(
+    z.array(
+      z.object({
+        memberId: JSON_ID,
+        sentBytes: z.number(),
+        totalBytes: z.number(),
+        seconds: z.number(),
+        failures: z.number(),
+      }),
+    ),
+  ),
+  heartbeatMs: number,
+  electionMs: number,
+
+  /** Average time by which its timers are late. */
+  tickDelayMs: number,
+  openFiles: number,
+  openFilesMax: number,
+  /** Watch events that wait for clients. */
+  pendingEvents: number,
+  /** Whether the member runs with earlier TLS files, because it could not load the present ones. */
+  hasUnusableTlsFiles: boolean,
+  expiries: z.array(z.object({ side: z.string(), of: z.string(), time: z.number() })),
+  /** Null without an archive. */
+  archive: fact(z.nullable(archive)),
+  /** Digest of the archive's address; "" without an archive. */
+  archiveDigest: fact(z.string()),
+  diagnostics: fact(diagnostics),
+  /** Null without --self-managed. */
+  management: fact(z.nullable(z.object(management.shape))),
+});
+
+export type OwnReport = Readonly<z.output<typeof ownReport>>;
+export type ArchiveReport = z.output<typeof archive>;
+export type DiskReport = z.output<typeof disk>;
+export type LinkReport = z.output<typeof link>;
+
+/** A member's report, and what the collector has observed of that member. */
+export interface MemberReport extends OwnReport {
+  /** Whether it has just served a linearizable request, for which it must have applied all committed entries. */
+  readonly isUpToDate: Fact<boolean>;
+  /** Difference between the member's clock and that of the collector; positive if it is ahead. */
+  readonly clockAheadMs: Fact<number>;
+}
+
+/** Returns how far a member's time lies outside the interval in which the member was asked for it. */
+export function clockAheadMs(memberMs: number, askedMs: number, answeredMs: number): number {
+  return memberMs - Math.min(answeredMs, Math.max(askedMs, memberMs));
+}

@@ -1,0 +1,170 @@
+/** Checks that every member responds, and that the members make a sound cluster. */
+import { hexId } from "../../base/hex-id.ts";
+import type { ClusterFacts, MemberFacts } from "./cluster-facts.ts";
+import {
+  dialErrorOf,
+  isImpaired,
+  isRunning,
+  quorumSize,
+  runningVoterCount,
+  voters,
+} from "./connectivity.ts";
+import { hasDiskFault } from "./disk-checks.ts";
+import type { Finding } from "./finding.ts";
+import { type ClusterCheck, nameOf, namesOf, reporting } from "./member-check.ts";
+import { hasDiverged } from "./one-history.ts";
+import { hasPeerFinding } from "./peer-checks.ts";
+import { snapshotFinding } from "./replication-checks.ts";
+import { isWaitingForSpace } from "./room-checks.ts";
+import { emptyMemberFinding, isSelfManaged, survivorOf } from "./self-managed-checks.ts";
+import { certificateRemedy } from "./unreachable.ts";
+
+/** Returns whether a member could be a `cairn follow` process. */
+function mayFollow({ isLearner, endpoint }: MemberFacts, { isOfEtcd }: ClusterFacts): boolean {
+  return isOfEtcd && isLearner && endpoint === "";
+}
+
+/** A learner that a self-managed cluster is adding has a finding of its own. */
+function isSilent({ report, isLearner }: MemberFacts, facts: ClusterFacts): boolean {
+  return report === null && !(isLearner && isSelfManaged(facts));
+}
+
+/** Returns whether another check has found why this member does not respond. */
+function isExplained(member: MemberFacts, facts: ClusterFacts): boolean {
+  if (isWaitingForSpace(member) || snapshotFinding(member, facts) !== null) return true;
+  // A member that fails requests also fails the login, but its peers have passed on its report.
+  if (isImpaired(member, facts) || hasDiskFault(member)) return true;
+  return hasPeerFinding(member, facts) || hasDiverged(member, facts);
+}
+
+export const members: ClusterCheck = {
+  name: "members",
+  question: "Does every member respond?",
+  look: (facts) =>
+    facts.members
+      .filter((member) => member.problem !== null || isSilent(member, facts))
+      .filter((member) => !isExplained(member, facts))
+      .map((member) => {
+        const id = hexId(member.id);
+        if (member.problem === null) {
+          const what = `${nameOf(member)} is connected, but did not report its state, so it was not checked.`;
+          const remedy = "If this persists, check whether the member is frozen or overloaded.";
+          return { severity: "risk", what, remedy };
+        }
+        if (mayFollow(member, facts)) {
+          const what = `Learner ${id} has no name. Either it has never started, or it is a \`cairn follow\` process.`;
+          const remedy = `Keep it if a migration to cairn is in progress. Otherwise run: cairn ctl member remove ${id}`;
+          return { severity: "risk", what, remedy };
+        }
+        if (member.endpoint === "" && isSelfManaged(facts)) {
+          const what = `${nameOf(member)} was added but has not joined yet.`;
+          return { severity: "risk", what, remedy: "Start it if it is not running." };
+        }
+        if (member.endpoint === "") {
+          const what = `Member ${id} was added but has never started.${dialErrorText(member, facts)}`;
+          const remedy =
+            "Start it with --initial-cluster-state=existing. etcd and cairn cannot form a cluster, so " +
+            `check which of them it runs. To remove it instead, run: cairn ctl member remove ${id}`;
+          return { severity: "risk", what, remedy };
+        }
+        return emptyMemberFinding(member, facts) ?? unreachableFinding(member, facts);
+      }),
+};
+
+function dialErrorText(member: MemberFacts, facts: ClusterFacts): string {
+  const error = dialErrorOf(member, facts);
+  return error === undefined ? "" : ` Its peers cannot connect to it: ${error}.`;
+}
+
+/** A failed connection may be the fault of the caller's network, so it never justifies a replacement. */
+function unreachableFinding(member: MemberFacts, facts: ClusterFacts): Finding {
+  const name = nameOf(member);
+  const where = `at ${member.endpoint}: ${member.problem}.`;
+  const what = `${name} does not respond ${where}${dialErrorText(member, facts)}`;
+  const ofCertificate = certificateRemedy(member.problem ?? "");
+  if (ofCertificate !== null) return { severity: "fault", what, remedy: ofCertificate };
+  if (facts.downIds?.includes(member.id)) {
+    const byHand =
+      survivorOf(facts) === undefined
+        ? `run: cairn ctl member replace ${hexId(member.id)} --peer-urls=URL`
+        : "start it with --self-managed and an empty data directory, and run: " +
+          `cairn ctl member remove ${hexId(member.id)}`;
+    const replace = isSelfManaged(facts) ? "start it with an empty data directory." : byHand;
+    // A change of the membership needs a quorum.
+    const orElse = facts.hasQuorum ? ` If its machine or disk is lost, ${replace}` : "";
+    return { severity: "fault", what, remedy: `Restart it, or fix the network.${orElse}` };
+  }
+  const hasUnseenQuorum = facts.hasQuorum === true && runningVoterCount(facts) < quorumSize(facts);
+  if (isRunning(member, facts) || hasUnseenQuorum) {
+    const extent = member.report === null ? "not checked" : "not checked directly";
+    const state = isRunning(member, facts) ? "is running, but was" : "was";
+    return {
+      severity: "risk",
+      what: `${name} ${state} ${extent}, because it cannot be reached from here ${where}`,
+      remedy:
+        "Run doctor from a machine that can reach the client URLs, or correct --advertise-client-urls.",
+    };
+  }
+  const remedy =
+    "The member may be running but unreachable from here. Check on " +
+    "its machine, and start the member if it is stopped.";
+  return { severity: "fault", what, remedy };
+}
+
+export const size: ClusterCheck = {
+  name: "size",
+  question: "Is the number of voters odd?",
+  look: (facts) => {
+    const count = voters(facts).length;
+    if (count % 2 === 1) return [];
+    const what =
+      `The cluster has ${count} voting members, but tolerates ` +
+      `no more failures than a cluster of ${count - 1}.`;
+    const remedy = isSelfManaged(facts)
+      ? "Unless a member is about to join or leave, choose an odd size: cairn ctl cluster resize N"
+      : "Add a member to get an odd number: cairn ctl member add NAME --peer-urls=URL --promote";
+    return [{ severity: "risk", what, remedy }];
+  },
+};
+
+export const learners: ClusterCheck = {
+  name: "learners",
+  question: "Is a learner waiting to be promoted?",
+  look: (facts) =>
+    facts.members
+      .filter(({ isLearner, problem }) => isLearner && problem === null && !isSelfManaged(facts))
+      .filter((member) => snapshotFinding(member, facts) === null)
+      .map((member) =>
+        mayFollow(member, facts)
+          ? {
+              severity: "risk",
+              what: `${nameOf(member)} is following an etcd cluster, so it serves reads but rejects writes.`,
+              remedy:
+                "To make it an independent cluster, run: cairn ctl migrate cutover --data-dir=DIR",
+            }
+          : {
+              severity: "risk",
+              what: `${nameOf(member)} is a learner, so it does not vote.`,
+              remedy: `To promote it, run: cairn ctl member promote ${hexId(member.id)}`,
+            },
+      ),
+};
+
+export const versions: ClusterCheck = {
+  name: "versions",
+  question: "Do all members run the same version?",
+  look: (facts) => {
+    const found = new Set(reporting(facts).map(({ report }) => report.version));
+    if (found.size < 2) return [];
+    const newest = [...found].sort(Intl.Collator("en", { numeric: true }).compare).at(-1)!;
+    const old = reporting(facts).filter(({ report }) => report.version !== newest);
+    const what = `The members run versions ${[...found].join(" and ")}.`;
+    return [
+      {
+        severity: "risk",
+        what,
+        remedy: `Upgrade the remaining members to ${newest}: ${namesOf(old)}.`,
+      },
+    ];
+  },
+};

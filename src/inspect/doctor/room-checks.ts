@@ -1,0 +1,134 @@
+/** Checks the free space of the members' disks, and names what takes the rest. */
+import { byteSizeText } from "../../base/byte-size.ts";
+import type { ClusterFacts, MemberFacts } from "./cluster-facts.ts";
+import type { Finding } from "./finding.ts";
+import { type ClusterCheck, nameOf, reporting } from "./member-check.ts";
+import { type DiskReport, type MemberReport, UNKNOWN } from "./member-report.ts";
+import { contentsText, DELETE_KEYS, prefixesText, sizesText, stateRemedy } from "./space-advice.ts";
+
+/** Free space that the write-ahead log needs for a few more segments. The alert CairnDiskAlmostFull uses the same. */
+const LOG_RESERVE_BYTES = 256e6;
+const SMALL_LOG_BYTES = 16e6;
+const FREE_INODES_MIN = 100;
+const MAKE_ROOM =
+  "Enlarge the disk, or remove other files from it. Do not delete the member's own files.";
+const WAITING_FOR_SPACE = /waiting for disk space: (.*)/;
+
+const HOLDERS: ReadonlyMap<string, readonly [name: string, remedy: string]> = new Map([
+  ["peer", ["a member that is catching up", "Speed up or stop the member that is catching up"]],
+  ["transfer", ["a snapshot download", "Stop the client that is downloading a snapshot"]],
+  ["archive", ["the archive", "Make the archive accept writes again, which releases the log"]],
+  ["max-wals", ["--max-wals=0", "Restart the member without --max-wals=0"]],
+]);
+
+export const room: ClusterCheck = {
+  name: "room",
+  question: "Does every disk have enough free space?",
+  look: (facts) => [
+    ...facts.members.flatMap(
+      (each) => waitingForSpaceFinding(nameOf(each), each.problem ?? "") ?? [],
+    ),
+    ...reporting(facts).flatMap((member) => [
+      ...inodeFindings(nameOf(member), member.report),
+      ...spaceFindings(nameOf(member), member.report, facts),
+    ]),
+  ],
+};
+
+export function isWaitingForSpace({ problem }: MemberFacts): boolean {
+  return WAITING_FOR_SPACE.test(problem ?? "");
+}
+
+/** Returns null unless `error` is the response of a member that has stopped serving until its disk has room. */
+export function waitingForSpaceFinding(name: string, error: string): Finding | null {
+  const cause = WAITING_FOR_SPACE.exec(error)?.[1];
+  if (cause === undefined) return null;
+  const what = `${name} serves no requests, because its disk is full: ${cause}.`;
+  return { severity: "fault", what, remedy: `${MAKE_ROOM} The member then resumes by itself.` };
+}
+
+/** Returns whether a disk is full, or has less free space than the member should have. */
+export function lacksRoom(report: MemberReport): boolean {
+  return report.isDiskFull === true || (report.diskFreeBytes ?? Infinity) < neededBytes(report);
+}
+
+function neededBytes({ reclaimableBytes, inUseBytes }: MemberReport): number {
+  // A small disk is enough for a member whose history gives way to it.
+  const logBytes = reclaimableBytes ? Math.max(SMALL_LOG_BYTES, inUseBytes / 4) : Infinity;
+  return Math.min(LOG_RESERVE_BYTES, logBytes) + inUseBytes;
+}
+
+function subjectOf(disk: DiskReport | undefined, memberName: string): string {
+  return `The ${disk?.name === "log" ? "log disk (--wal-dir)" : "disk"} of ${memberName}`;
+}
+
+function inodeFindings(name: string, { disks = [] }: MemberReport): Finding[] {
+  return disks
+    .filter(({ freeInodes = Infinity }) => freeInodes < FREE_INODES_MIN)
+    .map((disk) => ({
+      severity: disk.isFull ? "fault" : "risk",
+      what: `${subjectOf(disk, name)} has ${disk.freeInodes} free inodes, and each new file needs one.`,
+      remedy: MAKE_ROOM,
+    }));
+}
+
+function spaceFindings(name: string, report: MemberReport, facts: ClusterFacts): Finding[] {
+  const { disks, diskFreeBytes } = report;
+  const full = disks?.find(({ isFull }) => isFull);
+  const disk = full ?? disks?.toSorted((a, b) => (a.freeBytes ?? 0) - (b.freeBytes ?? 0))[0];
+  const subject = subjectOf(disk, name);
+  const { text, remedy } = usageOf(report, disk, facts);
+  if (disks === UNKNOWN ? report.isDiskFull : full) {
+    const isRejected = reporting(facts).every((each) => each.report.isDiskFull);
+    const effect = isRejected ? ", so writes that add data are rejected" : "";
+    return [{ severity: "fault", what: `${subject} is almost full${effect}.${text}`, remedy }];
+  }
+  if (diskFreeBytes === UNKNOWN || diskFreeBytes >= neededBytes(report)) return [];
+  const what =
+    `${subject} has only ${byteSizeText(diskFreeBytes)} of free space, but should have ` +
+    `${byteSizeText(neededBytes(report))} for the log and a second copy of the database.${text}`;
+  return [{ severity: "risk", what, remedy }];
+}
+
+/** Describes what a disk holds, and chooses the remedy for the largest part. */
+function usageOf(
+  report: MemberReport,
+  disk: DiskReport | undefined,
+  facts: ClusterFacts,
+): { text: string; remedy: string } {
+  const { space, inUseBytes, fileBytes = inUseBytes, disks = [], held = [] } = report;
+  if (space === UNKNOWN) return { text: "", remedy: MAKE_ROOM };
+  const hasPages = disk?.name !== "log";
+  const hasLog = !hasPages || disks.length < 2;
+  const dataBytes = hasPages ? inUseBytes : 0;
+  const pinnedBytes = hasPages ? space.pinnedBytes : 0;
+  const freePageBytes = hasPages ? Math.max(0, fileBytes - inUseBytes - pinnedBytes) : 0;
+  const logBytes = hasLog ? space.logBytes : 0;
+  const usedBytes = (disk?.capacityBytes ?? 0) - (disk?.freeBytes ?? Infinity);
+  const otherBytes = usedBytes - dataBytes - pinnedBytes - freePageBytes - logBytes;
+  const sizes = sizesText([
+    ["of data", dataBytes],
+    ["of pinned pages", pinnedBytes],
+    ["of free pages", freePageBytes],
+    ["of write-ahead log", logBytes],
+    ["of other files and reserved space", otherBytes],
+  ]);
+  const holds = held
+    .filter(({ kind, bytes }) => bytes > 0 && (kind === "log" ? hasLog : hasPages))
+    .sort((a, b) => b.bytes - a.bytes);
+  const holdTexts = holds.map(
+    ({ kind, holder, bytes }) =>
+      ` It keeps ${byteSizeText(bytes)} of ${kind} for ${HOLDERS.get(holder)?.[0] ?? holder}.`,
+  );
+  const text = ` It holds ${sizes}.${holdTexts.join("")}`;
+  // On a small disk, the file system and the member's reserve alone can exceed the data.
+  const largestBytes = Math.max(dataBytes, pinnedBytes + logBytes, otherBytes / 2);
+  const [hold] = holds;
+  const release = hold && hold.bytes >= largestBytes / 2 && HOLDERS.get(hold.holder)?.[1];
+  if (release) return { text, remedy: `${release}, or enlarge the disk.` };
+  if (dataBytes < largestBytes) return { text, remedy: MAKE_ROOM };
+  return {
+    text: `${text}${contentsText(report)}${prefixesText(facts)}`,
+    remedy: `${stateRemedy(report) ?? DELETE_KEYS}, enlarge the disk, or remove other files from it.`,
+  };
+}
