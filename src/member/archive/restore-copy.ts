@@ -5,7 +5,7 @@
 import { freemem } from "node:os";
 import type { StateHash } from "../../archive/index.ts";
 import { byteSizeText } from "../../base/byte-size.ts";
-import { type Disk, freeMemoryBytes } from "../../io/index.ts";
+import { type Disk, type DiskSpace, freeMemoryBytes, poll } from "../../io/index.ts";
 import type { Member } from "../../server/index.ts";
 import type { Config } from "../settings/flag-table.ts";
 
@@ -49,14 +49,14 @@ export async function restoreCopy(request: CopyRequest): Promise<Omit<StateHash,
   const sizeBytes = member.state.storage.database.sizeBytes();
   const spareBytes = Math.min(SPARE_DISK_BYTES_MAX, Math.max(SPARE_DISK_BYTES_MIN, sizeBytes / 4));
   // The copy grows in steps, as the database does.
-  checkDisk(options, 1.25 * sizeBytes + spareBytes);
+  await checkDisk(options, 1.25 * sizeBytes + spareBytes);
   checkMemory(options, COPY_BYTES + 2 * member.state.store.indexBytes());
   const flags = [
     `--timeline=${timeline}`,
     `--entry=${state.index}`,
     `--revision=${state.revision}`,
   ];
-  const check = (): void => checkDisk(options, spareBytes);
+  const check = (): Promise<void> => checkDisk(options, spareBytes);
   return JSON.parse(await restoreInChildProcess(request, copyDirectory(config), flags, check));
 }
 
@@ -73,11 +73,11 @@ export async function restoreInChildProcess(
   }: Pick<CopyRequest, "config" | "member" | "program"> & { readonly signal?: AbortSignal },
   directory: string,
   flags: readonly string[],
-  check: () => void,
+  check: () => Promise<void> | void,
 ): Promise<string> {
-  const { disk } = member.options;
+  const { disk, clock } = member.options;
   if (disk.exists(directory)) disk.remove(directory);
-  check();
+  await check();
   const [path, ...first] = program as [string, ...string[]];
   const child = Bun.spawn({
     cmd: [
@@ -100,14 +100,14 @@ export async function restoreInChildProcess(
     ...(signal && { signal }),
   });
   let failure: unknown = null;
-  const timer = setInterval(() => {
+  const timer = poll(clock, CHECK_INTERVAL_MS, async () => {
     try {
-      check();
+      await check();
     } catch (error) {
       failure ??= error;
       child.kill("SIGKILL");
     }
-  }, CHECK_INTERVAL_MS);
+  });
   try {
     const [answer, words] = await Promise.all([child.stdout.text(), child.stderr.text()]);
     const code = await child.exited;
@@ -117,13 +117,20 @@ export async function restoreInChildProcess(
       words.trim() || `the restore exited with ${child.signalCode ?? `status ${code}`}`,
     );
   } finally {
-    clearInterval(timer);
+    timer.cancel();
     if (disk.exists(directory)) disk.remove(directory);
   }
 }
 
-function checkDisk({ disk, dataDirectory }: Member["options"], neededBytes: number): void {
-  const freeBytes = disk.freeBytes(dataDirectory);
+async function checkDisk(
+  { disk, dataDirectory }: Member["options"],
+  neededBytes: number,
+): Promise<void> {
+  const { space } = disk;
+  if (space === undefined) return;
+  const { freeBytes } = await new Promise<DiskSpace>((resolve) =>
+    space.readInBackground(dataDirectory, resolve),
+  );
   if (freeBytes >= neededBytes) return;
   throw new Error(
     `not enough disk space for a restore test: ${byteSizeText(freeBytes)} are ` +
