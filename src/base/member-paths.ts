@@ -42,6 +42,19 @@ export function otherOwnerMessage(dataDirectory: string): string {
 /** Database of a restore command, in the data directory. It remains only if the command is killed. */
 export const UNFINISHED_RESTORE = "restore.unfinished";
 
+/**
+ * Directory that marks an incomplete backup or export, in its data directory. etcd and every release of cairn test a
+ * data directory by writing a file with this name, so none of them starts there.
+ */
+export const INCOMPLETE_COPY = ".touch";
+
+export function incompleteCopyMessage(dataDirectory: string): string {
+  return (
+    `a backup or an export into ${dataDirectory} is running or was interrupted. If it was ` +
+    "interrupted, remove its output and run it again"
+  );
+}
+
 /** Files that a self-managed member has set aside, in the data directory. */
 export const FORMER_MEMBER = "member.removed";
 

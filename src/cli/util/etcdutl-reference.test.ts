@@ -235,9 +235,11 @@ describeWithReference("etcdutl", () => {
       2,
       `Error: failed to open database: timeout: a member is still using ${file("raw.db")}`,
     ]);
-    const waiting = ours("--timeout=0", "hashkv", file("raw.db"));
-    held.close();
-    expect((await waiting).code).toBe(0);
+    // The command blocks this thread, so the file is released when it announces its wait.
+    const io = { stdout: { write() {} }, stderr: { write: () => held.close() } };
+    expect(await runUtility(["--timeout=0", "hashkv", file("raw.db")], {}, io, new BunDisk())).toBe(
+      0,
+    );
   });
 
   test("the legacy commands", async () => {

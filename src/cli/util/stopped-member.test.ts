@@ -3,8 +3,11 @@ import * as fs from "node:fs";
 import { tmpdir } from "node:os";
 import { memberPaths } from "../../base/member-paths.ts";
 import { BunDisk, OwnerRecord } from "../../io/bun/index.ts";
+import { silentLogger } from "../../io/index.ts";
 import { SimClock } from "../../io/testing/sim-clock.ts";
+import { prepareDataDirectory } from "../../member/data/data-directory.ts";
 import { MemberWorld } from "../../server/testing/member-world.ts";
+import { UnfinishedOutput } from "./restore/unfinished-output.ts";
 import { runUtility } from "./run-utility.ts";
 import { takeStoppedMember } from "./stopped-member.ts";
 
@@ -120,3 +123,20 @@ test("the rescue that repair names for a copy of a running member works", async 
   expect(await run(line, paths)).toStartWith("exit 0");
   expect(await run("get DIR.new a", paths)).toStartWith("exit 0: a\n1\n");
 });
+
+test.each(READERS.filter((line) => line.includes(".out")))(
+  "a killed %s leaves nothing that starts",
+  async (line) => {
+    const paths = stoppedMember();
+    {
+      using _cleanup = spyOn(UnfinishedOutput.prototype, "remove").mockImplementation(() => {});
+      using _kill = spyOn(UnfinishedOutput.prototype, "createFile").mockImplementation(() => {
+        throw new Error("killed");
+      });
+      await run(line, paths).catch(() => {});
+    }
+    const problem = prepareDataDirectory(`${paths.dataDirectory}.out`, silentLogger, "new");
+    expect(problem.message).toContain("was interrupted");
+    expect(await run(line, paths)).toContain("was interrupted");
+  },
+);

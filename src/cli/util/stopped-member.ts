@@ -7,7 +7,10 @@ import { ExitCode, ExitError } from "../args/index.ts";
 import type { UtilityContext } from "./context.ts";
 import { RepairProblem } from "./repair/repair-problem.ts";
 
-export type ToolContext = Pick<UtilityContext, "disk" | "clock" | "io">;
+export interface ToolContext extends Pick<UtilityContext, "disk" | "clock" | "io"> {
+  /** What to do about a running member, if there is a better way than stopping it. */
+  readonly inUseAdvice?: string;
+}
 
 /** The database may also be a file outside of any data directory, such as a snapshot. */
 export interface ToolPaths {
@@ -49,7 +52,7 @@ export function takeStoppedMember(
     if (waitedMs > 0) return;
     context.io.stderr.write(
       `waiting for etcd to close and release its lock on ${JSON.stringify(databasePath)}. ` +
-        "To defrag a running etcd instance, omit --data-dir.\n",
+        `${context.inUseAdvice ?? "Stop the member to continue."}\n`,
     );
   };
   try {

@@ -5,7 +5,13 @@
 import { existsSync, readdirSync, rmSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { fileErrorText } from "../../base/file-error-text.ts";
-import { FORMER_MEMBER, memberPaths, UNFINISHED_RESTORE } from "../../base/member-paths.ts";
+import {
+  FORMER_MEMBER,
+  INCOMPLETE_COPY,
+  incompleteCopyMessage,
+  memberPaths,
+  UNFINISHED_RESTORE,
+} from "../../base/member-paths.ts";
 import { BunDisk } from "../../io/bun/index.ts";
 import { DiskError, isNoSpace, type Logger } from "../../io/index.ts";
 import { ConfigProblem } from "../settings/config-problem.ts";
@@ -36,6 +42,9 @@ export function prepareDataDirectory(
     if (before === undefined) new BunDisk().makeDirectory(path);
     else {
       if (before.isDirectory()) finishMemberMove(new BunDisk(), path);
+      if (before.isDirectory() && new BunDisk().isDirectory(join(path, INCOMPLETE_COPY))) {
+        return new ConfigProblem("start", incompleteCopyMessage(path));
+      }
       const hasDatabase = existsSync(memberPaths(path, "").databasePath);
       if (!hasDatabase && existsSync(join(path, UNFINISHED_RESTORE))) return midRestore(path);
       // A member that joins again begins without its earlier data, which may lie beside.

@@ -21,7 +21,11 @@ import type { UtilityContext } from "../context.ts";
 import { copyBytes } from "../copy-bytes.ts";
 import { databaseProblem } from "../repair/check-database.ts";
 import { inspect } from "../repair/inspect.ts";
-import { UnfinishedOutput } from "../restore/unfinished-output.ts";
+import {
+  rejectIncompleteCopy,
+  type UnfinishedOutput,
+  writeMemberCopy,
+} from "../restore/unfinished-output.ts";
 import { takeDatabase, withExpectedErrors } from "./database-command.ts";
 import { loggerOf, toolLog } from "./tool-log.ts";
 
@@ -50,10 +54,10 @@ function backUp(context: UtilityContext, flags: FlagSet): void {
   const source = memberPaths(path("data-dir"), path("wal-dir"));
   const target = memberPaths(path("backup-dir"), path("backup-wal-dir"));
   const pairs = directoryPairs(source, target);
+  rejectIncompleteCopy(disk, target.dataDirectory);
   for (const [, to] of pairs) refuseFull(disk, to);
   using _member = takeDatabase(context, source, "read", flags.number("timeout"));
-  const output = new UnfinishedOutput(disk);
-  try {
+  writeMemberCopy(disk, target.dataDirectory, (output) => {
     for (const [from, to] of pairs) copyDirectory(context, output, from, to);
     disk.syncDirectory(target.memberDirectory);
     const logger = loggerOf(toolLog(context, "util/backup"));
@@ -62,10 +66,7 @@ function backUp(context: UtilityContext, flags: FlagSet): void {
     if (problem !== null) {
       throw new ExitError(ExitCode.error, `no member could start from the copy: ${problem}`);
     }
-  } catch (error) {
-    output.remove();
-    throw error;
-  }
+  });
 }
 
 /** Checks the copy instead of the source, which also covers errors in copying it. */

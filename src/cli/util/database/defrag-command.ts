@@ -45,7 +45,8 @@ function defragment(context: UtilityContext, dataDirectory: string, timeoutMs: n
   const log = toolLog(context, "util/defrag");
   const paths = memberPaths(withoutEndSlash(dataDirectory), "");
   const path = paths.databasePath;
-  using member = takeDatabase(context, paths, "write", timeoutMs);
+  const inUseAdvice = "To defrag a running etcd instance, omit --data-dir.";
+  using member = takeDatabase({ ...context, inUseAdvice }, paths, "write", timeoutMs);
   const { disk, database: file } = member;
   const startMs = clock.monotonicMs();
   const before = file.sizeBytes();

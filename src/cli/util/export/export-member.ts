@@ -30,7 +30,7 @@ import type { LogLine } from "../../output/index.ts";
 import { copyBytes } from "../copy-bytes.ts";
 import { loggerOf } from "../database/tool-log.ts";
 import { databaseProblem } from "../repair/check-database.ts";
-import { UnfinishedOutput } from "../restore/unfinished-output.ts";
+import { type UnfinishedOutput, writeMemberCopy } from "../restore/unfinished-output.ts";
 import { removeCheckpoints } from "./lease-checkpoints.ts";
 import { convertRemainingLog, type RemainingLog } from "./remaining-log.ts";
 
@@ -53,8 +53,7 @@ const PAGE_CACHE_BYTES = 64 << 20;
 /** Writes the directory. Throws EtcdProblem, WalDamage, TreeDamage, DiskError. */
 export function exportMember(parts: ExportParts): void {
   const { disk, target } = parts;
-  const output = new UnfinishedOutput(disk);
-  try {
+  writeMemberCopy(disk, target.dataDirectory, (output) => {
     for (const directory of [target.snapshotDirectory, target.walDirectory]) {
       output.makeDirectory(directory);
     }
@@ -80,14 +79,10 @@ export function exportMember(parts: ExportParts): void {
       target.walDirectory,
       target.snapshotDirectory,
       target.memberDirectory,
-      target.dataDirectory,
     ]) {
       disk.syncDirectory(directory);
     }
-  } catch (error) {
-    output.remove();
-    throw error;
-  }
+  });
 }
 
 function copyDatabase(

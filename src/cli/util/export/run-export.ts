@@ -13,6 +13,7 @@ import { badArguments, ExitCode, ExitError, type FlagSet } from "../../args/inde
 import { consoleLine, goQuoteText, type LogLine } from "../../output/index.ts";
 import type { UtilityContext } from "../context.ts";
 import { RepairProblem } from "../repair/repair-problem.ts";
+import { rejectIncompleteCopy } from "../restore/unfinished-output.ts";
 import { takeStoppedMember } from "../stopped-member.ts";
 import { exportMember } from "./export-member.ts";
 
@@ -22,6 +23,7 @@ export async function runExport(context: UtilityContext, flags: FlagSet): Promis
   const output = withoutEndSlash(flags.words[0]!);
   const [data, wal] = ["data-dir", "wal-dir"].map((name) => withoutEndSlash(flags.text(name)));
   const source = memberPaths(data!, wal!);
+  rejectIncompleteCopy(disk, output);
   if (
     disk.exists(output) &&
     !(disk.isDirectory(output) && listContents(disk, output).length === 0)

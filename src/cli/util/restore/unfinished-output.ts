@@ -1,6 +1,7 @@
 /** Removes the files of a command that fails or is interrupted by a signal. */
 import { constants } from "node:os";
 import { parentDirectory } from "../../../base/directory-path.ts";
+import { INCOMPLETE_COPY, incompleteCopyMessage } from "../../../base/member-paths.ts";
 import {
   attempt,
   type Clock,
@@ -9,6 +10,7 @@ import {
   type DiskFile,
   removeContents,
 } from "../../../io/index.ts";
+import { ExitCode, ExitError } from "../../args/index.ts";
 import { onInterrupt } from "../../signals.ts";
 import { RestoreProblem } from "./restore-problem.ts";
 
@@ -77,6 +79,31 @@ export class UnfinishedOutput {
   unlock(): void {
     for (const file of this.#locks.splice(0)) file.close();
   }
+}
+
+/** Writes a copy of a member. It is removed if `write` throws, and nothing starts on it if the command is killed. */
+export function writeMemberCopy(
+  disk: Disk,
+  dataDirectory: string,
+  write: (output: UnfinishedOutput) => void,
+): void {
+  const output = new UnfinishedOutput(disk);
+  const marker = `${dataDirectory}/${INCOMPLETE_COPY}`;
+  try {
+    output.makeDirectory(marker);
+    write(output);
+    disk.remove(marker);
+    disk.syncDirectory(dataDirectory);
+  } catch (error) {
+    output.remove();
+    throw error;
+  }
+}
+
+export function rejectIncompleteCopy(disk: Disk, dataDirectory: string): void {
+  const marker = `${dataDirectory}/${INCOMPLETE_COPY}`;
+  if (disk.exists(marker) && disk.isDirectory(marker))
+    throw new ExitError(ExitCode.error, incompleteCopyMessage(dataDirectory));
 }
 
 function isLockedByOther(file: DiskFile): boolean {
