@@ -6,8 +6,9 @@ import type { Command } from "./command.ts";
 import { badArguments } from "./exit-error.ts";
 import type { FlagSet } from "./flag-set.ts";
 
-/** Word processors and web pages replace the hyphens of a flag with other dashes. */
-const TYPOGRAPHIC_FLAG = /^(?!-)\p{Dash}{1,2}([^=]+)/u;
+/** Word processors and web pages replace a flag's hyphens with other dashes, and add quotes or invisible characters. */
+const TYPOGRAPHIC_FLAG =
+  /^(?=[^ -~])[\s\p{Cf}\p{QMark}]*\p{Dash}{1,2}([\w\p{Dash}]+)(?:=|[\s\p{Cf}\p{QMark}]|$)/u;
 
 /** Warns of ignored arguments and of flags with a typographic dash. Such a flag is an error at the end of a range. */
 export function checkArguments(
@@ -21,7 +22,7 @@ export function checkArguments(
     if (at === flags.wordsBeforeDash) break;
     const flag = intendedFlag(word, flags);
     if (flag === undefined) continue;
-    const cause = `${goQuoteText(word)} begins with a typographic dash`;
+    const cause = `${goQuoteText(word)} begins with a typographic dash, quote or space`;
     // Such a range includes all later ASCII keys.
     if (at === rangeEndAt)
       badArguments(`${cause}, so it would be the end of a range; type ${flag} instead`);

@@ -26,6 +26,10 @@ test.each([
 test.each([
   ["del /w/ –prefix", ""],
   ["del /w/ —prefix=true", ""],
+  ["del /w/ –prefix\u00a0", ""],
+  ["del /w/ \u00a0--prefix", ""],
+  ["del /w/ \u200b--prefix", ""],
+  ["del /w/ “--prefix”", ""],
   ["del /w/ ‑‑from‑key", ""],
   ["get /w/ −w json", ""],
   ["watch /w/ –-prefix", ""],
