@@ -132,7 +132,7 @@ function becomeReady(
       clearMarker(options.dataDirectory, "followsEtcd", options.disk);
     }
     await archive?.begin();
-    if (isOpened(host.embedding) && !options.isInMemory) recordRun(member);
+    if (isOpened(host.embedding) && !options.isInMemory) await recordRun(member);
     if (endsWithClients(host.embedding)) await continueLeases(running, host.isRestart === true);
     await managed?.admit();
     return true;

@@ -7,7 +7,9 @@ import type { Member } from "../../server/index.ts";
 let runId: string | null = null;
 
 /** Adds a member to the list of runs. The file is not synced, because a power failure ends its readers too. */
-export function recordRun({ node, state, options }: Member): void {
+export async function recordRun({ node, state, parts, options }: Member): Promise<void> {
+  // After a crash, a member can be ready before it has replayed its whole log.
+  if ((await new Promise((done) => parts.reads.wait(done))) !== null) return;
   const path = join(options.dataDirectory, RUNS_FILE);
   runId ??= crypto.getRandomValues(new Uint8Array(8)).toHex();
   try {

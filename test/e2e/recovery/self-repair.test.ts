@@ -506,7 +506,7 @@ describeLong("a member that no peer can repair", () => {
   test.concurrent(
     "keeps the revisions that its takeover has skipped, and stops first if it is short of memory",
     async () => {
-      await using cluster = await startArchived(1, ["--archive-sync", "--memory-limit=192MiB"]);
+      await using cluster = await startArchived(1, ["--archive-sync", "--memory-limit=152MiB"]);
       const member = cluster.members[0]!;
       await member.kill();
       member.wipe();
