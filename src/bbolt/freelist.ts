@@ -3,7 +3,7 @@
  * more. Low pages are used first, so that the end of the file becomes free over time.
  *
  * Invariants: no page is both free and pending; a page freed by transaction T is pending until
- * every open reader has a transaction id of T or more; pages 0 and 1 are neither.
+ * no reader with a transaction id below T can see it; pages 0 and 1 are neither.
  */
 import { assert } from "../base/assert.ts";
 import { budget } from "../base/budget.ts";
@@ -107,6 +107,29 @@ export class Freelist {
     this.#isReleaseBehind = count === PAGES_PER_CALL_MAX;
     if (taken > 0) this.#pendingByTransaction = this.#pendingByTransaction.slice(taken);
     if (lowest >= 0) this.#lowerHints(lowest);
+  }
+
+  /**
+   * Frees ahead of their turn those pending pages of the latest transaction that neither a reader nor the durable
+   * state can see, and calls `freed` for each.
+   */
+  releaseLatest(
+    transactionId: number,
+    isUnseen: (pageId: number) => boolean,
+    freed: (pageId: number) => void,
+  ): void {
+    const latest = this.#pendingByTransaction.at(-1);
+    if (latest?.transactionId !== transactionId) return;
+    const kept: number[] = [];
+    for (const pageId of latest.pages) {
+      if (isUnseen(pageId)) {
+        this.#pending.remove(pageId);
+        this.#free.add(pageId);
+        freed(pageId);
+      } else kept.push(pageId);
+    }
+    if (kept.length < latest.pages.length) this.#lowerHints(FIRST_PAGE);
+    latest.pages = kept;
   }
 
   /** True if the last `release` stopped at its limit. */

@@ -60,6 +60,8 @@ export class TreeFile {
   #durableUsageMap: UsageMap | null = null;
   /** Pages that the commits since the durable state have taken and dropped. */
   #pageChanges: PageChanges[] = [];
+  /** Pages that provisional commits have taken since the durable state. */
+  #provisionalPages = new PageBitmap();
   /** State whose commit is running. */
   #committing: Meta | null = null;
   #writer: WriteTransaction | null = null;
@@ -289,6 +291,22 @@ export class TreeFile {
     if (left === 0) this.#readers.delete(transactionId);
     else this.#readers.set(transactionId, left);
     this.#openReaders--;
+    if (transactionId > this.#durable.transactionId) this.#releaseProvisionalPages();
+  }
+
+  /**
+   * Frees the pages that one provisional commit has written and the latest one has replaced. Otherwise, a large change
+   * that touches a bucket all over would keep one copy of that bucket for each of its provisional commits.
+   */
+  #releaseProvisionalPages(): void {
+    const latest = this.#meta.transactionId;
+    for (const id of this.#readers.keys())
+      if (id > this.#durable.transactionId && id < latest) return;
+    this.#freelist.releaseLatest(
+      latest,
+      (pageId) => this.#provisionalPages.has(pageId),
+      (pageId) => this.#file.forget(pageId),
+    );
   }
 
   #makeHost(freelistBytesMax: number): WriterHost {
@@ -319,6 +337,9 @@ export class TreeFile {
     this.#file.pageCount = transaction.meta.pageCount;
     const { allocated, dropped } = transaction;
     this.#pageChanges.push({ allocated, dropped });
+    for (const { pageId, pageCount } of transaction.isProvisional ? allocated : []) {
+      for (let id = pageId; id < pageId + pageCount; id++) this.#provisionalPages.add(id);
+    }
     this.#audit?.noteDropped(dropped);
     this.#freelist.settle(transaction.transactionId, dropped.slice());
     this.#host.freelistPageCount = transaction.freelistPageCount;
@@ -339,10 +360,11 @@ export class TreeFile {
       for (const { pageId, pageCount } of allocated) {
         for (let id = pageId; id < pageId + pageCount; id++) free.remove(id);
       }
-      for (const id of dropped) free.add(id);
+      for (const id of dropped) if (id < meta.pageCount) free.add(id);
     }
     for (let id = meta.pageCount; id < this.#durable.pageCount; id++) free.remove(id);
     this.#pageChanges = [];
+    if (this.#provisionalPages.count > 0) this.#provisionalPages = new PageBitmap();
     this.#durable = meta;
     this.#durableFreelistPageCount = freelistPageCount;
     this.#setDurableUsageMap(usageMap);

@@ -98,3 +98,26 @@ test("a commit that is requested during an entry runs after it", () => {
   expect(isCommitted).toBe(true);
   expect(expectWholeEntries(database)).toBe(1);
 });
+
+test.each([7, 8])("%d spills of the same rows reuse each other's pages", (rounds) => {
+  const disk = new FaultDisk();
+  const database = openTestDatabase(disk);
+  const writeLeases = (round) => {
+    for (let id = 0; id < 200; id++) database.put("lease", Uint8Array.of(id), value(0, round));
+  };
+  writeLeases(0);
+  database.commitNow();
+  const sizeBytes = database.sizeBytes();
+  database.holdCommits();
+  for (let round = 1; round <= rounds; round++) {
+    writeLeases(round);
+    database.spillNow();
+    expectWholeEntries(database);
+  }
+  expect(database.sizeBytes()).toBeLessThan(3.2 * sizeBytes);
+  database.releaseCommits();
+  database.commitNow();
+  expectWholeEntries(database);
+  disk.crash(1);
+  expect(openTestDatabase(disk).get("lease", Uint8Array.of(7))).toEqual(value(0, rounds));
+});
