@@ -1,5 +1,3 @@
-import type { DiskFile } from "./disk.ts";
-
 /** What a file system reports about itself. It may enforce less, for example because of a user's quota. */
 export interface DiskSpace {
   /** Infinity if it is unknown. */
@@ -27,8 +25,3 @@ export interface SpaceMeter {
   /** Returns whether two directories draw on the same free space. */
   isShared(one: string, other: string): boolean;
 }
-
-/** Preallocates space that a file cannot do without. Its owner may first free other space for it. Throws DiskError. */
-export type Allocate = (file: DiskFile, sizeBytes: number) => void;
-
-export const preallocate: Allocate = (file, sizeBytes) => file.preallocate(sizeBytes);

@@ -105,3 +105,8 @@ export class DiskError extends Error {
 export function isNoSpace(error: unknown): error is DiskError & { code: "ENOSPC" | "EDQUOT" } {
   return error instanceof DiskError && (error.code === "ENOSPC" || error.code === "EDQUOT");
 }
+
+/** Preallocates space that a file cannot do without. Its owner may first free other space for it. Throws DiskError. */
+export type Allocate = (file: DiskFile, sizeBytes: number) => void;
+
+export const preallocate: Allocate = (file, sizeBytes) => file.preallocate(sizeBytes);

@@ -13,11 +13,9 @@ export {
   removeTree,
 } from "./directories.ts";
 export type { Disk, DiskFile, OpenOptions } from "./disk.ts";
-export { DiskError, isNoSpace } from "./disk.ts";
+export { type Allocate, DiskError, isNoSpace, preallocate } from "./disk.ts";
 export {
-  type Allocate,
   type DiskSpace,
-  preallocate,
   type SpaceMeter,
   UNKNOWN_SPACE,
 } from "./disk-space.ts";

@@ -11,7 +11,6 @@ import type { Database, DatabaseSnapshot } from "../../database/index.ts";
 import type { Clock, Logger } from "../../io/index.ts";
 import type { Store } from "../../mvcc/index.ts";
 import type { WriteAheadLog } from "../../wal/index.ts";
-import type { LogTrimmer } from "../maintenance/log-trimmer.ts";
 import type { LogHolder } from "../replication/log-readers.ts";
 import type { FreeSpace } from "./free-space.ts";
 import { DiskState } from "./peer-disks.ts";
@@ -24,7 +23,12 @@ export interface DiskReliefParts {
   readonly store: Store;
   readonly database: Database;
   readonly wal: WriteAheadLog;
-  readonly logTrimmer: LogTrimmer;
+  readonly logTrimmer: {
+    held(): HeldSpace[];
+    mustKeepLog(): boolean;
+    releasableBytes(revoked: readonly LogHolder[]): number;
+    release(revoked: readonly LogHolder[], done: () => void): void;
+  };
   readonly compactor: { hurry(): void };
   readonly defragmenter: { run(done: () => void): void };
   readonly clock: Clock;

@@ -37,6 +37,8 @@ const LEASE_BYTES = 80;
 const PAGE_RATIO_MAX = 1.25;
 /** Disk space for the last admitted write, for the log between two trims, and for the pages that commits copy. */
 const RESERVE_BYTES = 5 << 20;
+/** Disk space beside the reserve, for small files. */
+const FREE_BYTES_MIN = 1 << 20;
 /** Size of the row that records the deadline of a deleted key, in pages that are half full. */
 const DEADLINE_ROW_BYTES = 100;
 /** Disk space for each byte of a write: its log entry, its row and the reserve for deleting it. */
@@ -157,17 +159,22 @@ export class SpaceAccount {
   /** Computes the room of each volume from its latest reading. */
   updateDiskRoom(): void {
     const { free, database, wal } = this.#parts;
-    for (const volume of free.volumes)
-      volume.roomBytes = volume.availableBytes - this.#reserveBytes(volume);
     // Both files grow in steps, and neither can use what the other has allocated in advance.
-    const segmentBytes =
-      (Math.max(0, free.log.roomBytes) + RESERVE_BYTES + wal.sizeBytes) * SEGMENT_DISK_SHARE;
-    free.log.roomBytes -= Math.min(wal.segmentBytesMax, segmentBytes);
     const allocatedBytes = Math.max(0, database.fileBytes() - database.sizeBytes());
-    free.database.roomBytes -= Math.max(
+    const growthBytes = Math.max(
       0,
       database.growthStepBytes() + this.inFlightBytes() - allocatedBytes,
     );
+    for (const volume of free.volumes) {
+      const freeBytes = volume.availableBytes - this.#reserveBytes(volume);
+      const segmentBytes = Math.min(
+        wal.segmentBytesMax,
+        (freeBytes + wal.sizeBytes) * SEGMENT_DISK_SHARE,
+      );
+      const stepBytes =
+        (volume === free.database ? growthBytes : 0) + (volume === free.log ? segmentBytes : 0);
+      volume.roomBytes = freeBytes - Math.max(FREE_BYTES_MIN, stepBytes);
+    }
   }
 
   /** Returns the space that a volume needs so that every key can be deleted and compacted. */
