@@ -63,7 +63,7 @@ function isJustified(
     case errNoSpace:
       return simulated.oracles.space.isOutOfSpace(simulated);
     case errDiskFull:
-      return simulated.disk.hasBeenFilled;
+      return simulated.oracles.space.lacksQuorumWithRoom(simulated);
     case errMemoryLimit:
     case errMemoryFull:
       return simulated.memory.wasShort();

@@ -138,8 +138,7 @@ export class RandomSettings {
       compaction,
       hasRetention: random.chance(0.12) && limits.mayLoseHistory,
       hasMemoryLimits: random.chance(0.4),
-      hasSmallDisks:
-        random.chance(0.4) && limits.mayLoseHistory && !limits.mayFillUp && compaction === "all",
+      hasSmallDisks: random.chance(0.4) && limits.mayLoseHistory && compaction === "all",
       checksCorruption: random.chance(0.3),
     };
   }
@@ -158,7 +157,7 @@ export class RandomSettings {
     const names = [...given.values.keys(), "isCatchupAutomatic"];
     const drawn = {
       flags: Object.fromEntries(names.map((each) => [each, made.config[each]])),
-      walSegmentBytes: random.pick([16, 32, 64]) * KIB,
+      walSegmentBytes: random.pick([16, 32, 64, 1024]) * KIB,
     };
     this.#latest.set(name, drawn);
     return drawn;

@@ -170,13 +170,19 @@ export class SimCluster {
       this.restartLater(member);
       return;
     }
+    // These members have no supervisor, so this stands in for its restart. The disk stays as full as it is, and only
+    // another program may have caused that. `space/` tests the real supervisor.
     if (
-      isDiskFailure(end) &&
-      (member.disk.hasBeenFilled || !textOf(end).includes("no space left"))
+      textOf(end).includes("no space left") &&
+      member.disk.capacityBytes < member.disk.sizeBytes
     ) {
+      member.disk.kill();
+      this.restartLater(member);
+      return;
+    }
+    if (isDiskFailure(end)) {
       // The machine is rebooted: pages that could not be written are gone.
       member.losePower(this.#random.below(2 ** 31));
-      member.disk.capacityBytes = member.disk.sizeBytes;
       this.restartLater(member);
       return;
     }
@@ -204,13 +210,13 @@ export function initialClusterOf(names: readonly string[]): string {
 
 /** One that was injected: any other is the program's own mistake. */
 function isDiskFailure(end: ProcessEnd): boolean {
-  if (end.kind === "exit") return /^disk (EIO|ENOSPC):|bytes from the disk: EIO/.test(end.reason);
+  if (end.kind === "exit") return /^disk EIO:|bytes from the disk: EIO/.test(end.reason);
   // The database reports a page that the disk cannot read as corruption.
   if (end.kind === "broken" && end.error instanceof TreeDamage) {
     return end.error.reason.includes("EIO");
   }
   if (end.kind !== "broken" || !(end.error instanceof DiskError)) return false;
-  return end.error.code === "EIO" || end.error.code === "ENOSPC";
+  return end.error.code === "EIO";
 }
 
 /** Bit rot excuses an exit that reports a corrupt or incomplete log, but not a crash. */

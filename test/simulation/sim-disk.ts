@@ -11,7 +11,8 @@ export class SimDisk extends FaultDisk {
   slowSyncMs = 0;
   /** Capacity while no other program fills the disk. */
   sizeBytes = Number.POSITIVE_INFINITY;
-  hasBeenFilled = false;
+  /** The latest time that another program has filled the disk, and the capacity that it left. */
+  #filled = { untilMs: Number.NEGATIVE_INFINITY, capacityBytes: 0 };
   /** Failed syncs leave pages in memory that look clean and are not on the disk. */
   #mayHaveFalsePages = false;
   readonly #process: SimProcess;
@@ -27,9 +28,20 @@ export class SimDisk extends FaultDisk {
     this.#random = process.world.random(`disk ${process.name}`);
   }
 
-  /** Returns whether a member may have seen too little free space. */
-  isLimited(): boolean {
-    return this.hasBeenFilled || this.sizeBytes !== Number.POSITIVE_INFINITY;
+  /** Lets another program take all but `freeBytes` for a while. */
+  fill(freeBytes: number, durationMs: number): void {
+    const { world } = this.#process;
+    this.capacityBytes = Math.min(this.sizeBytes, this.usedBytes() + freeBytes);
+    this.#filled = { untilMs: world.nowMs + durationMs, capacityBytes: this.capacityBytes };
+    world.after(durationMs, () => {
+      this.capacityBytes = this.sizeBytes;
+    });
+  }
+
+  /** Returns the least capacity that a member may still assume. Its peers keep its report for ten seconds. */
+  recentCapacityBytes(): number {
+    const { untilMs, capacityBytes } = this.#filled;
+    return this.#process.world.nowMs < untilMs + 12_000 ? capacityBytes : this.sizeBytes;
   }
 
   stall(durationMs: number): void {

@@ -314,11 +314,7 @@ export class SimFaults {
   #diskFull(member: SimMember): boolean {
     const { disk } = member;
     this.#world.note(`full ${member.name}`);
-    disk.hasBeenFilled = true;
-    disk.capacityBytes = disk.usedBytes() + this.#random.below(64 * 1024);
-    this.#world.after(2000 + this.#random.below(5000), () => {
-      disk.capacityBytes = disk.sizeBytes;
-    });
+    disk.fill(this.#random.below(64 * 1024), 2000 + this.#random.below(5000));
     return true;
   }
 

@@ -9,8 +9,8 @@ import type { SimMember } from "./sim-member.ts";
 /** More than the simulated requests that may wait at one member add to its database. */
 const REQUEST_BYTES_MAX = 40_000;
 
-/** A write needs disk space for its log entry, its row and its deletion. */
-const DISK_ROOM_BYTES = 3 * REQUEST_BYTES_MAX;
+/** History may take a third of what a received snapshot leaves of a disk, and a compaction begins a little earlier. */
+const HISTORY_DISK_FRACTION_MIN = 1 / 6;
 
 /** Returns the limits that follow from a member's flags and the settings of its cluster. */
 export function limitsOf({ options, state }: Member) {
@@ -28,6 +28,7 @@ export class SpaceOracle {
   compactionCount = 0;
   /** Whether a member has raised NOSPACE with a full database. The alarm applies to all members. */
   #hasBeenFull = false;
+  readonly #members = new Set<SimMember>();
   readonly #report: (violation: Violation) => void;
 
   constructor(report: (violation: Violation) => void) {
@@ -35,6 +36,7 @@ export class SpaceOracle {
   }
 
   watch(simulated: SimMember, member: Member): void {
+    this.#members.add(simulated);
     const { proposer } = member.parts;
     const proposeAs = proposer.proposeAs.bind(proposer);
     proposer.proposeAs = (asker, kind, encode, request, ...rest) => {
@@ -55,11 +57,28 @@ export class SpaceOracle {
     return isFull(simulated) && !hasReclaimableHistory(member);
   }
 
+  /** Returns whether other programs have just filled a disk that the connected quorum of a member needs. */
+  lacksQuorumWithRoom({ member }: SimMember): boolean {
+    const { node, memberId, options } = member!;
+    const { voters } = node.raft.configuration;
+    const filled = [...this.#members].filter(
+      ({ disk }) => disk.recentCapacityBytes() < disk.sizeBytes,
+    );
+    const hasRoom = (id: bigint): boolean =>
+      (id === memberId || !Number.isNaN(options.transport.activeSinceMs(id))) &&
+      !filled.some((each) => each.memberId === id);
+    return filled.length > 0 && voters.filter(hasRoom).length <= voters.length / 2;
+  }
+
   #compacts(simulated: SimMember): void {
     const { compactsWhenFull, retention } = limitsOf(simulated.member!);
     if (retention.mode !== "off") return;
     this.compactionCount++;
-    const isShort = isFull(simulated) || simulated.memory.wasShort() || simulated.disk.isLimited();
+    const { database } = simulated.member!.state.storage;
+    const diskShare =
+      (database.inUseBytes() + database.volatileBytes()) / simulated.disk.recentCapacityBytes();
+    const lacksDisk = diskShare >= HISTORY_DISK_FRACTION_MIN || this.lacksQuorumWithRoom(simulated);
+    const isShort = isFull(simulated) || simulated.memory.wasShort() || lacksDisk;
     if (compactsWhenFull && isShort) return;
     const message = `${simulated.name} compacts although it has room, or may not`;
     this.#report({ rule: "needless-compaction", message });
@@ -68,8 +87,7 @@ export class SpaceOracle {
   #removes(simulated: SimMember): void {
     const { lessor, store } = simulated.member!.state;
     if (lessor.firstDetachedAt <= store.compactRevision()) return;
-    const isShort =
-      isFull(simulated) || simulated.member!.parts.account.diskRoomBytes() < DISK_ROOM_BYTES;
+    const isShort = isFull(simulated) || this.lacksQuorumWithRoom(simulated);
     if (isShort && !hasReclaimableHistory(simulated.member!)) return;
     const message = `${simulated.name} removes unused leases although it has room or history`;
     this.#report({ rule: "needless-removal", message });

@@ -103,30 +103,37 @@ async function overwrite({ clients, urls, killLeader }, options) {
 }
 
 /** Returns false if the write is rejected for lack of space. */
-async function tryPut(kv, key, value, { mayTimeOut }) {
+async function tryPut(kv, key, value, { mayTimeOut }, timedOut = new Set()) {
   try {
     await kv.put(key, value);
     return true;
   } catch (error) {
     if (NO_SPACE.test(error.message)) return false;
     assertInterrupted(error, null, mayTimeOut);
-    return tryPut(kv, key, value, { mayTimeOut });
+    timedOut.add(key);
+    return tryPut(kv, key, value, { mayTimeOut }, timedOut);
   }
 }
 
 async function fillAndDelete({ clients }, options) {
   const { quotaBytes, valueBytes } = options;
   const stored = new Map();
+  const timedOut = new Set();
   let keys = 0;
   await inParallel(clients, async (kv) => {
     for (;;) {
       const [key, value] = [`live/${keys % 5}/${keys}`, newValue(keys++, valueBytes)];
-      if (!(await tryPut(kv, key, value, options))) return;
+      if (!(await tryPut(kv, key, value, options, timedOut))) {
+        // An attempt that has timed out may have been applied.
+        if (timedOut.has(key)) await kv.delete(key);
+        return;
+      }
       stored.set(key, value);
       assert(keys * valueBytes < 3 * quotaBytes, "the quota is not enforced");
     }
   });
   await readBack(clients, stored);
+  assert.equal(await clients[0].count("live/"), stored.size, "a rejected write was stored");
   // Writes that were admitted together may have exceeded the quota.
   await clients[0].deleteAll("hot/");
   await clients[0].deleteAll("live/0/");

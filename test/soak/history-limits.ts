@@ -19,7 +19,7 @@ const MIB = 2 ** 20;
 const WRITERS = 8;
 const PUTS_PER_TXN = 125;
 const LARGE_VALUE = new Uint8Array(400_000).fill(120);
-const SMALL_VALUE = Buffer.alloc(256, "v");
+const SMALL_VALUE = Buffer.alloc(100, "v");
 const LIMITS = {
   quota: { mib: 8, flagsOf: (mib) => [`--quota-backend-bytes=${mib * MIB}`] },
   disk: { mib: 64, flagsOf: () => [] },

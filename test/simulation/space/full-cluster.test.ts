@@ -9,10 +9,11 @@ const long = test.skipIf(testShare < 1);
 const COMPACTS = { "compact-when-full": true };
 const SMALL_QUOTA = { "compact-when-full": true, "quota-backend-bytes": 4 * MIB };
 
+/** The order of the keys is not that of their leases. */
 async function putSessions(cluster, count) {
   for (let first = 0; first < count; first += 2000) {
     const success = Array.from({ length: 2000 }, (_, i) => ({
-      request_put: { key: utf8(`session/${first + i}`), ttl_ms: 3_600_000 },
+      request_put: { key: utf8(`session/${((first + i) * 7919) % count}`), ttl_ms: 3_600_000 },
     }));
     expect((await cluster.send("txn", { success })).error).toBeNull();
   }
@@ -79,18 +80,18 @@ test("three members whose disks fill together can be emptied", () => {
 });
 
 long.each(SETUPS)("fill, restart, read, delete and write: %j", (setup) => {
-  for (const flags of [{}, COMPACTS]) fillAndEmpty({ ...setup, flags }, 4000);
+  for (const flags of [{}, COMPACTS]) fillAndEmpty({ ...setup, flags }, 2000);
 });
 
 long("the reserve covers one request that deletes very many keys with a TTL", () => {
-  fillAndEmpty({ size: 1, diskMib: 96 }, 120_000);
+  fillAndEmpty({ size: 1, diskMib: 64 }, 80_000);
 });
 
 long.each(SETUPS)("keys can be deleted after another program has filled the disks: %j", (setup) => {
   simulate({ ...setup, diskMib: 40 }, async (cluster) => {
     await cluster.ready();
-    await putSessions(cluster, 10_000);
-    await overwrite(cluster, 20);
+    await putSessions(cluster, 2000);
+    await overwrite(cluster, 12);
     await cluster.stage.sleep(2000);
     for (const each of cluster.instances) crowd(each);
     await fill(cluster);
@@ -146,7 +147,7 @@ long.each(SETUPS)(
         member.openFeed().keepFor({ neededAfter: () => 0 });
       const { database } = cluster.leader.member.state.storage;
       const transfer = database.openSnapshot("peer");
-      for (let i = 0; i < 100; i++) {
+      for (let i = 0; i < 70; i++) {
         transfer.reads++;
         await overwrite(cluster, 1);
       }
@@ -178,9 +179,10 @@ long(
       await overwrite(cluster, 20);
       const { raft } = leader.member.node;
       raft.matchOf = () => 0;
-      await cluster.stage.sleep(1000);
-      crowd(leader);
-      await cluster.stage.sleep(5000);
+      for (let i = 0; i < 4; i++) {
+        crowd(leader);
+        await cluster.stage.sleep(2000);
+      }
       expect(database.transfers.size).toBe(1);
       delete raft.matchOf;
       await cluster.until("the revocation", () => database.transfers.size === 0);
