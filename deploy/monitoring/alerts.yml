@@ -85,7 +85,16 @@ groups:
           severity: critical
         annotations:
           summary: A disk lacks room for the log and a second copy of the database.
-          description: 'Cluster {{ $labels.job }}: {{ $labels.instance }} has {{ $value | humanize }}B of free disk space, and exits when there is none. Enlarge the disk, or remove other files from it.'
+          description: 'Cluster {{ $labels.job }}: {{ $labels.instance }} has {{ $value | humanize }}B of free disk space, and stops accepting writes when there is none. Enlarge the disk, or remove other files from it.'
+
+      - alert: CairnDiskFull
+        expr: cairn_disk_full{job=~".*(etcd|cairn).*"} == 1
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: A member's disk is full, or no quorum has room for writes.
+          description: 'Cluster {{ $labels.job }}: /health on {{ $labels.instance }} names the disk. Delete keys and compact, or free disk space.'
 
       - alert: CairnDatabaseCorrupt
         expr: cairn_database_corrupt{job=~".*(etcd|cairn).*"} == 1 or increase(cairn_database_repairs_total{job=~".*(etcd|cairn).*"}[1h]) > 0

@@ -88,7 +88,7 @@ const MEMBER_ROWS: readonly Row<MemberSample>[] = [
   [
     "cairn_disk_free_bytes",
     "gauge",
-    "Free disk space for the database or for the write-ahead log, whichever is less, including the member's reserve. Absent with --in-memory.",
+    "Free disk space for the database or the log, whichever is less, including the reserve. Absent with --in-memory.",
     (s) => s.diskFreeBytes,
   ],
   [
