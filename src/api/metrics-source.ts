@@ -35,8 +35,6 @@ export interface MemberSample {
   readonly diskStallsTotal: number;
   /** Age of the oldest unfinished sync of the log. */
   readonly diskStalledSeconds: number;
-  /** What keeps this member behind the quorum while it sends its clients away, or null. */
-  readonly stallCause: "disk" | "snapshot" | null;
   readonly snapshotTransfers: readonly SnapshotTransferSample[];
   /** Free space for the database or for the log, whichever is less; undefined if it is unknown. */
   readonly diskFreeBytes: number | undefined;

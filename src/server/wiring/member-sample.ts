@@ -32,7 +32,6 @@ export function sampleOf(options: MemberOptions, parts: BuiltParts): MemberSampl
     snapshotAppliesInProgress: parts.loop.installing,
     snapshotTransfers: parts.snapshotSender.sample(),
     diskStallsTotal: parts.diskWatch.stalls,
-    stallCause: parts.applyStall.cause,
     diskStalledSeconds: parts.loop.diskStalledMs() / 1000,
     diskFreeBytes: Number.isFinite(diskFreeBytes) ? diskFreeBytes : undefined,
     corruption: parts.corruption.report(),
