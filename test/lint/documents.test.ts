@@ -115,7 +115,11 @@ test("of the pages for users, only the changelog and the upgrade guide name old 
   const wrong = documents
     .filter(({ path }) => /^(README|deploy\/|docs\/(?!internals\/|guides\/upgrading))/.test(path))
     .flatMap(({ path, text }) =>
-      (text.match(/(?<![\d.]|etcd-operator )0\.\d+\.\d+(?!\.?\d)/g) ?? [])
+      (
+        text
+          .replace(/^```console$.*?^```$/gms, "")
+          .match(/(?<![\d.]|etcd-operator )0\.\d+\.\d+(?!\.?\d)/g) ?? []
+      )
         .filter((version) => version !== manifest.version)
         .map((version) => `${path}: ${version}`),
     );

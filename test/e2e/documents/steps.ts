@@ -180,6 +180,14 @@ const OPERATOR_PAGES: Pages = {
   "docs/guides/troubleshooting.md": {
     before: ONE_MEMBER,
     steps: {
+      "cairn ctl doctor": {
+        before: `head -c 1000000 /dev/zero | curl -sT - localhost:2379/kv//app/cache
+cairn ctl quota set /app/ 1M
+until cairn ctl doctor | grep 'under /app/'; do sleep 0.2; done`,
+        with: { doctor: "doctor || true" },
+        // A slow or full machine adds findings of its own.
+        varies: [/^(BROKEN|RISK|NOTE) (?!.*\/app\/).*(\n {8}.*)?/gm, /^\d+(?= checks run)/gm],
+      },
       // The doctor's exit status depends on the machine.
       "(cairn version": {
         with: { "2>&1": "2>&1 || true; cat report.txt" },
