@@ -88,7 +88,6 @@ export class CertificateReload implements DialingTls {
     this.#timer ??= every(this.#clock, CHECK_INTERVAL_MS, () => {
       this.#warnOfExpiry();
       void this.#checkInBackground();
-      void this.trusted.check();
     });
     return () => {
       this.#users.delete(apply);
@@ -131,7 +130,9 @@ export class CertificateReload implements DialingTls {
     for (const name of tlsFileNames(this.files))
       found.push(await promises.stat(name).catch(() => undefined));
     this.#isChecking = false;
-    if (this.#timer !== null && formatStamp(found) !== this.#stamp) this.check();
+    if (this.#timer === null) return;
+    if (formatStamp(found) !== this.#stamp) this.check();
+    await this.trusted.check();
   }
 
   /** Checks the files now. */

@@ -119,13 +119,14 @@ test.each(ports)(
     expect(await nameOf()).toBe("server");
     directory.write("rotate.pem", "-----BEGIN CERTIFICATE-----\nbroken\n");
     clock.advance(1000);
+    await until(() => warnings.length > 0);
     expect(warnings[0]![0]).toContain("failed to reload TLS certificates");
     expect(await nameOf()).toBe("server");
     const next = await servers.authority.issue("rotated");
     directory.write("rotate.pem", next.cert);
     directory.write("rotate.key", next.key);
     clock.advance(1000);
-    expect(await nameOf()).toBe("rotated");
+    await until(async () => (await nameOf()) === "rotated");
   },
 );
 
