@@ -30,8 +30,13 @@ export async function runExport(context: UtilityContext, flags: FlagSet): Promis
   ) {
     fail(`${goQuoteText(output)} is not an empty directory`);
   }
-  if (!disk.exists(source.databasePath) || !disk.exists(source.walDirectory)) {
+  if (!disk.exists(source.databasePath)) {
     fail(`${goQuoteText(source.dataDirectory)} contains no member data`);
+  }
+  if (!disk.exists(source.walDirectory)) {
+    fail(
+      `${goQuoteText(source.walDirectory)} does not exist; if the member has --wal-dir, pass it`,
+    );
   }
   if (isEtcdLog(disk, source.walDirectory)) {
     fail(`${goQuoteText(source.dataDirectory)} is already an etcd data directory`);
@@ -43,6 +48,7 @@ export async function runExport(context: UtilityContext, flags: FlagSet): Promis
   try {
     using _member = takeStoppedMember(context, source, "read");
     exportMember({ disk, clock, log, source, target: memberPaths(output, "") });
+    if (wal !== "") log("the new directory contains the log, so start etcd without --wal-dir");
   } catch (error) {
     if (!isExpected(error)) throw error;
     fail(error.message);

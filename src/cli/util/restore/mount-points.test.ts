@@ -60,3 +60,11 @@ test("a backup and an export fill mount points", async () => {
   expect(verifyLog(disk, "/copy-wal").verdict).not.toBe("damaged");
   expect(await run(disk, "export", "--data-dir=/data", "/export")).toBe("ok");
 });
+
+test("an export asks for the member's --wal-dir", async () => {
+  const disk = newDisk([]);
+  expect(await run(disk, ...RESTORE, "--wal-dir=/wal")).toBe("ok");
+  const args = ["export", "--data-dir=/data", "/export"];
+  expect(await run(disk, ...args)).toContain("if the member has --wal-dir, pass it");
+  expect(await run(disk, ...args, "--wal-dir=/wal")).toBe("ok");
+});
