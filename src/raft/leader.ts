@@ -181,7 +181,7 @@ export function proposeToLeader(
     leader.pendingMembershipIndex = log.lastIndex + 1;
   } else {
     if (options.postponesCommands?.() === true) return "postponed";
-    const first = options.commandBefore?.(core.term) ?? null;
+    const first = options.commandBefore?.(core.term, data) ?? null;
     if (first !== null) append(core, leader, kind, first);
     const required = options.prerequisiteOf?.(core.term, data) ?? null;
     if (required !== null) append(core, leader, kind, required);

@@ -123,7 +123,7 @@ export interface RaftOptions {
    * Called for each command that a leader appends. If it returns data, that becomes an entry before
    * the command.
    */
-  readonly commandBefore?: (term: number) => Uint8Array | null;
+  readonly commandBefore?: (term: number, command: Uint8Array) => Uint8Array | null;
   /** Like `commandBefore`, and called after it, for an entry that depends on the command. */
   readonly prerequisiteOf?: (term: number, command: Uint8Array) => Uint8Array | null;
 }

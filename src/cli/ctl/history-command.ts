@@ -55,7 +55,7 @@ export const historyCommand: Command<ControlContext> = {
       for await (const [change, before] of withOlder(changes, stderr)) {
         count++;
         if (format === "json") printed.push(changeJson(change));
-        else if (flags.flag("oneline")) stdout.write(changeLine(change));
+        else if (flags.flag("oneline")) stdout.write(changeLine(change, before));
         else stdout.write(`${count === 1 ? "" : "\n"}${await changeText(change, before)}`);
         if (count === limit) break;
       }
@@ -95,22 +95,23 @@ async function* withOlder(
   stderr.write(end);
 }
 
-function kindOf({ event }: KeyChange): "deleted" | "created" | "changed" {
+function kindOf({ event }: KeyChange, before: KeyChange | null): "deleted" | "created" | "changed" {
   if (event!.type === 1) return "deleted";
-  return event!.kv!.version === 1 ? "created" : "changed";
+  // A restore can bring back the first version of a key that still exists.
+  return event!.kv!.version === 1 && before?.event?.type !== 0 ? "created" : "changed";
 }
 
-function changeLine(change: KeyChange): string {
+function changeLine(change: KeyChange, before: KeyChange | null): string {
   const { mod_revision, value } = change.event!.kv!;
   const time = change.second > 0 ? `${timeText(change.second)} ` : "";
-  const kind = kindOf(change);
+  const kind = kindOf(change, before);
   return `${mod_revision} ${time}${kind}${kind === "deleted" ? "" : ` ${value.length} B`}\n`;
 }
 
 async function changeText(change: KeyChange, before: KeyChange | null): Promise<string> {
   const { valueDiff, writerText } = await import("./past/value-text.ts");
   const kv = change.event!.kv!;
-  const kind = kindOf(change);
+  const kind = kindOf(change, before);
   const recordOf = (each: KeyChange | null): KeyValue | undefined =>
     each === null || each.event!.type === 1 ? undefined : each.event!.kv!;
   const writer = kind === "deleted" ? "" : writerText(recordOf(before), kv);

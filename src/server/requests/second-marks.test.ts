@@ -1,7 +1,7 @@
 import { expect, test } from "bun:test";
 import { decodeLeaseCheckpointRequest } from "../../api/index.ts";
 import { ENTRY_COMMAND } from "../../raft/index.ts";
-import { CommandKind, decodeCommand } from "../../state/machine/index.ts";
+import { CommandKind, decodeCommand, encodeCommand } from "../../state/machine/index.ts";
 import { SecondMarks } from "./second-marks.ts";
 
 const START = Date.UTC(2024) / 1000;
@@ -22,9 +22,9 @@ function leader(isStepKnown: boolean) {
     times: { latestSecond: () => START },
     knownCommands: { isKnownToAll: () => isStepKnown, ask() {} },
   });
-  return (seconds: number, term = 1) => {
+  return (seconds: number, term = 1, before = CommandKind.put) => {
     nowMs = (START + seconds) * 1000;
-    const data = marks.next(term);
+    const data = marks.next(term, encodeCommand(before, 1, 1, "", 0, new Uint8Array(0)));
     if (data === null) return null;
     log.push({ kind: ENTRY_COMMAND, data });
     const { kind, request } = decodeCommand(data);
@@ -46,4 +46,9 @@ test.each([
 ])("only a step goes back in time (all members know that command: %p)", (isKnown, expected) => {
   const mark = leader(isKnown);
   expect([mark(-1), mark(60), mark(58), mark(20, 2), mark(21, 2)]).toEqual(expected);
+});
+
+test("the command after a restore gets a mark within the same second", () => {
+  const mark = leader(true);
+  expect([mark(0, 1, CommandKind.restore), mark(0.1), mark(0.2)]).toEqual([0, 0, null]);
 });

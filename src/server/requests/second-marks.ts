@@ -46,8 +46,15 @@ export class SecondMarks {
     this.#parts = parts;
   }
 
-  /** Returns the mark that the leader must append before its next command, or null. */
-  next(term: number): Uint8Array | null {
+  /** Returns the mark that the leader must append before a command, or null. */
+  next(term: number, command: Uint8Array): Uint8Array | null {
+    const mark = this.#dueMark(term);
+    // A restore discards all marks, so the next command needs one even within the same second.
+    if (kindOf(command) === CommandKind.restore) this.#clockSecond = 0;
+    return mark;
+  }
+
+  #dueMark(term: number): Uint8Array | null {
     const now = Math.floor(this.#parts.clusterClock.nowMs() / 1000);
     if ((now === this.#clockSecond && term === this.#term) || now < FIRST_SECOND) return null;
     const previous = term === this.#term ? this.#markedSecond : this.#inheritedSecond();

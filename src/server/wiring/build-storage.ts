@@ -24,7 +24,7 @@ export function buildStorage(
   const { clock, logger, transport } = options;
   const state = openState(options, {
     postponesCommands: (): boolean => later.deadlines.awaitsClock(),
-    commandBefore: (term): Uint8Array | null => later.secondMarks.next(term),
+    commandBefore: (term, command): Uint8Array | null => later.secondMarks.next(term, command),
     prerequisiteOf: (term, command): Uint8Array | null =>
       later.deadlines.expiryBefore(term, command),
   });

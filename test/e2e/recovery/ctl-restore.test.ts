@@ -150,6 +150,7 @@ concurrentLongTest(
       async () => !(await tryCtl(...history)).stderr.includes("does not know yet"),
     );
     expect(await ctl(...history)).toContain(`\n${revision} deleted\n`);
+    expect((await ctl(...history.with(1, "a"))).match(/created/g)).toHaveLength(1);
     expect(await checkSameState(cluster)).toEqual([]);
     for (const command of ["list", "test-restore"]) {
       const { stdout, stderr } = await run("archive", command, archive, keyFlag);
