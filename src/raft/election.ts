@@ -28,11 +28,9 @@ export function campaignIfAllowed(core: RaftCore, kind: CampaignKind): Refusal |
   return null;
 }
 
-/** Starts a campaign after a timeout. An election that is only slow must not be overtaken, so it takes a pre-vote. */
 export function campaignAfterTimeout(core: RaftCore): void {
   core.electionElapsedTicks = 0;
-  const needsPreVote = core.options.preVote || core.slowTerm === core.term;
-  campaignIfAllowed(core, needsPreVote ? "pre-election" : "election");
+  campaignIfAllowed(core, core.options.preVote || core.needsPreVote ? "pre-election" : "election");
 }
 
 /**
@@ -42,9 +40,9 @@ export function campaignAfterTimeout(core: RaftCore): void {
  */
 export function tickPendingVote(core: RaftCore): void {
   const { id: from, term } = core;
-  if (core.slowTerm === term) return;
-  core.slowTerm = term;
-  if (core.role.kind !== "candidate") return;
+  core.needsPreVote = true;
+  if (core.role.kind !== "candidate" || core.announcedTerm === term) return;
+  core.announcedTerm = term;
   for (const to of core.configuration.voters) {
     if (to !== from) core.send({ kind: "term-notice", from, to, term });
   }

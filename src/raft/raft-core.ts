@@ -45,8 +45,13 @@ export class RaftCore {
   electionPatienceTicks = 0;
   /** Sequence of the Ready that is making the current term and vote durable, or 0. */
   pendingVoteSequence = 0;
-  /** Latest term in which this member had to wait for its disk during an election, or -1. */
-  slowTerm = -1;
+  /** Latest term that this member has announced as a candidate with a slow disk. */
+  announcedTerm = 0;
+  /**
+   * True from the first sign of a slow or contested election until there is a leader. Without
+   * pre-votes, each new term would then overtake the votes of the previous one.
+   */
+  needsPreVote = false;
   /** Tick at which any leader was last heard. Only lease reads need it. */
   leaderHeardTick = 0;
   /** Voters that are expected to take part in a fast failover, or null if none is under way. */
@@ -108,6 +113,7 @@ export class RaftCore {
         return true;
       case "pre-vote-response":
       case "vote-response":
+        if (this.leader === 0n) this.needsPreVote = true;
         this.#learnCommit(message.commit, message.commitTerm);
         return this.#passesTerm(message);
       default:
@@ -163,6 +169,7 @@ export class RaftCore {
     const role = new Leader(this.log.lastIndex);
     this.role = role;
     this.leader = this.id;
+    this.needsPreVote = false;
     this.#restartTimeout();
     return role;
   }
@@ -224,6 +231,7 @@ export class RaftCore {
     this.electionElapsedTicks = 0;
     this.leaderHeardTick = this.ticks;
     this.leader = leader;
+    this.needsPreVote = false;
     this.failoverVoters = null;
   }
 

@@ -102,6 +102,21 @@ describe("members with slow disks elect a leader in one term", () => {
   });
 });
 
+test.each([
+  ["an equal", [1, 1]],
+  ["a shorter", [1]],
+])(
+  "without pre-votes, a fast member with %s log does not outrun a slow one forever",
+  (_, terms) => {
+    const cluster = new TestCluster([
+      { id: 1, preVote: false, terms },
+      { id: 2, preVote: false, terms: [1, 1], patience: 3 },
+    ]);
+    withDisks(cluster, [0, 30])(120);
+    expect(cluster.leaders().length).toBe(1);
+  },
+);
+
 test("a candidate whose disk hangs does not keep the others from electing a leader", () => {
   const cluster = TestCluster.of(3);
   withDisks(cluster, [Infinity, 0, 0])(30);
