@@ -323,7 +323,8 @@ export class Database extends BatchedBuckets {
       pageBytes: this.tree.pageBytes,
       sizeBytes: () => this.sizeBytes(),
       inUseBytes: () => this.inUseBytes(),
-      isCommitting: () => this.isCommitting(),
+      // No page becomes free while an entry is half applied, so moving pages would only grow the file.
+      isCommitting: () => this.isCommitting() || this.#isHeld,
       hasManyChangedPages: () => this.hasManyChangedPages(),
       hasPagesToRelease: () => this.tree.hasPagesToRelease(),
       writer: () => this.writer(),

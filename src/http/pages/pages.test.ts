@@ -53,6 +53,23 @@ test("a full memory fails /health, but no probe that would restart or cut off th
   }
 });
 
+test("a full disk fails /health, but no probe that would restart or cut off the member", async () => {
+  const app = testApplication();
+  app.fake.fullDisk = "the disk of the log";
+  expect(await get(app, "/health")).toEqual([
+    503,
+    expect.stringContaining("DISK FULL: the disk of the log"),
+  ]);
+  for (const path of [
+    "/livez",
+    "/readyz",
+    "/health?exclude=NOSPACE",
+    "/health?serializable=true",
+  ]) {
+    expect([path, (await get(app, path))[0]]).toEqual([path, 200]);
+  }
+});
+
 test("/livez and /readyz run their checks, all or one", async () => {
   const probes = new ProbeCounters();
   const app = testApplication({ healthCounters: probes });

@@ -47,6 +47,7 @@ export class FakeServices {
   learner = false;
   corruption: string | null = null;
   stalledDiskMs = 0;
+  fullDisk: string | null = null;
   memoryFull = false;
   readError: string | null = null;
 
@@ -80,7 +81,7 @@ export class FakeServices {
         isLearner: () => this.learner,
         corruption: () => this.corruption,
         stalledDiskMs: () => this.stalledDiskMs,
-        fullDisk: () => null,
+        fullDisk: () => this.fullDisk,
         isMemoryFull: () => this.memoryFull,
         probeRead: (serializable: boolean, done: (error: string | null) => void) =>
           done(serializable ? null : this.readError),

@@ -2,7 +2,7 @@
 import { byteSizeText } from "../../base/byte-size.ts";
 import { equalBytes } from "../../base/bytes.ts";
 import { parentDirectory } from "../../base/directory-path.ts";
-import { attempt, type Disk, DiskError, type DiskFile } from "../../io/index.ts";
+import { type Allocate, attempt, type Disk, DiskError, type DiskFile } from "../../io/index.ts";
 import { DEFAULT_SEGMENT_BYTES } from "../../wal/index.ts";
 
 /** Bytes between two syncs, so that the last sync is short and does not delay those of the log. */
@@ -10,12 +10,14 @@ const SYNC_EVERY_BYTES = 16 << 20;
 /** The shortest range of zeros that is worth splitting a write for. */
 const ZERO_BLOCK = new Uint8Array(32 * 1024);
 
-const RESERVED_BYTES_MIN = 4 << 20;
+const RESERVED_BYTES_MIN = 2 << 20;
 
 export interface StagingDisk {
   readonly disk: Disk;
   /** Segment size of the member's log, if it is not the default. */
   readonly walSegmentBytes?: number | undefined;
+  /** Lets the file use the member's reserve, so that a full follower can receive the emptied database. */
+  readonly volume?: { readonly reservedBytes: number; readonly allocate: Allocate };
 }
 
 /**
@@ -27,7 +29,7 @@ export function checkSpace(staging: StagingDisk, path: string, sizeBytes: number
   const scaledBytes = sizeBytes > 0 ? Math.max(RESERVED_BYTES_MIN, sizeBytes / 4) : Infinity;
   const { disk, walSegmentBytes: segmentBytes = DEFAULT_SEGMENT_BYTES } = staging;
   const reservedBytes = Math.min(segmentBytes, Math.ceil(scaledBytes));
-  const freeBytes = disk.freeBytes(parentDirectory(path));
+  const freeBytes = disk.freeBytes(parentDirectory(path)) + (staging.volume?.reservedBytes ?? 0);
   if (freeBytes >= sizeBytes + reservedBytes) return;
   const subject = sizeBytes > 0 ? `a database of ${byteSizeText(sizeBytes)}` : "the new database";
   const detail =
@@ -61,7 +63,8 @@ export class StagedFile {
     try {
       this.#file.truncate(0);
       checkSpace(staging, path, sizeBytes);
-      this.#file.preallocate(sizeBytes);
+      if (staging.volume === undefined) this.#file.preallocate(sizeBytes);
+      else staging.volume.allocate(this.#file, sizeBytes);
     } catch (error) {
       this.close();
       removeStaged(staging.disk, path);

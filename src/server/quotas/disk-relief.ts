@@ -102,7 +102,7 @@ export class DiskRelief {
     // The cost of the entries that are on their way to the database is only an upper bound.
     if (shortfallBytes < optionalBytes + account.inFlightBytes()) return DiskState.freeing;
     if (!hasDatabase) return DiskState.full;
-    if (store.isCompacting()) return DiskState.freeing;
+    if (store.isCompacting() || database.areCommitsHeld()) return DiskState.freeing;
     const keptLogBytes = hasLog ? wal.sizeBytes - wal.latestSegmentBytes : 0;
     const heldBytes = (logTrimmer.mustKeepLog() ? keptLogBytes : 0) + database.pinnedBytes();
     const historyBytes =

@@ -1,6 +1,8 @@
 import { expect, test } from "bun:test";
 import { utf8 } from "../../base/bytes.ts";
+import { RecordingLogger } from "../../io/testing/recording-logger.ts";
 import { MemberWorld } from "../testing/member-world.ts";
+import { newTestCall } from "../testing/test-call.ts";
 import { HistoryOnDisk } from "./history-on-disk.ts";
 import { errorOf, fill, send } from "./testing/writes.ts";
 import { errDiskFull } from "./waiting-writes.ts";
@@ -86,6 +88,9 @@ test.each([true, false])(
     }
     expect(error).toBe(errDiskFull);
     expect(world.member.edge.sample().isDiskFull).toBe(true);
+    const status = newTestCall();
+    world.member.services.maintenance.status({}, status);
+    expect(status.response.errors).toEqual([expect.stringContaining("the disk of the database")]);
     expect(fileBytes(world)).toBeGreaterThan(DISK_BYTES / 2);
     world.stop();
     world.start();
@@ -111,6 +116,15 @@ test("a single voter keeps its history if compacting all of it could not make ro
   world.disk.capacityBytes = DISK_BYTES;
   world.run(1000);
   overwrite(world, 1);
+});
+
+test("a lack of inodes causes one warning", () => {
+  const logger = new RecordingLogger();
+  const world = start({ logger });
+  const { read } = world.disk.space;
+  world.disk.space.read = () => Object.assign(read(), { freeInodes: 0 });
+  world.run(5000);
+  expect(logger.messages().filter((message) => message.includes("inodes"))).toHaveLength(1);
 });
 
 test("a disk counts as crowded only if other files take most of it", () => {

@@ -55,6 +55,10 @@ export class Volume {
     return this.#freeBytes + this.#reservedBytes;
   }
 
+  get reservedBytes(): number {
+    return this.#reservedBytes;
+  }
+
   /** Whether the file system has refused space that it reports as free. */
   get isOverstated(): boolean {
     return this.#nextTrialMs !== Number.POSITIVE_INFINITY;

@@ -47,7 +47,7 @@ export function buildSnapshots(
     clock,
     logger,
     instruments,
-    staging: options,
+    staging: { disk, walSegmentBytes: options.walSegmentBytes, volume: built.freeSpace.database },
     chain: stateMachine.chain,
     memory,
     hashSeed: () => random.uint32(),

@@ -157,6 +157,23 @@ long.each(SETUPS)(
   },
 );
 
+long("a full member that has missed the deletion receives the emptied database", () => {
+  simulate(
+    { size: 3, flags: { "snapshot-catchup-entries": 1, "snapshot-count": 1 } },
+    async (cluster) => {
+      await cluster.ready();
+      await fill(cluster);
+      await cluster.stop([cluster.followers[0]]);
+      await empty(cluster);
+      await overwrite(cluster, 3);
+      await cluster.stage.sleep(5000);
+      cluster.start();
+      await cluster.ready();
+      await cluster.check();
+    },
+  );
+});
+
 long("a transfer continues on a full member", () => {
   simulate({ size: 1 }, async (cluster) => {
     await cluster.ready();
