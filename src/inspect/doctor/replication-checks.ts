@@ -30,6 +30,7 @@ export function hasKnownCause(member: MemberFacts, facts: ClusterFacts): boolean
     hasPeerFinding(member, facts) ||
     hasDiverged(member, facts) ||
     hasDiskFault(member) ||
+    member.report?.disks?.some(({ isFull }) => isFull) ||
     waitsForDisks ||
     (member.report !== null && isStarved(member.report)) ||
     isBehindCongestion(member, facts) ||
@@ -88,7 +89,7 @@ export function snapshotFinding(member: MemberFacts, facts: ClusterFacts): Findi
     failures === 0
       ? `If the transfer is too slow, check the bandwidth from ${from} to ${to}.`
       : `For the error, search the logs of ${from} and ${to} for "snapshot".`;
-  const isLong = failures > 0 || seconds >= LONG_TRANSFER_SECONDS;
+  const isLong = !hasJustStarted(member) && (failures > 0 || seconds >= LONG_TRANSFER_SECONDS);
   const lasting = failures > 1 || isImpaired(member, facts) ? "fault" : "risk";
   const remedy = `${DO_NOT_STOP} ${advice}`;
   return { severity: isLong ? lasting : "note", what, remedy, isSymptom: true };

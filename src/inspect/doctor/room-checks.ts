@@ -85,7 +85,7 @@ function spaceFindings(name: string, report: MemberReport, facts: ClusterFacts):
   }
   if (diskFreeBytes === UNKNOWN || diskFreeBytes >= neededBytes(report)) return [];
   const what =
-    `${subject} has only ${byteSizeText(diskFreeBytes)} of free space, but should have ` +
+    `${subject} has only ${byteSizeText(diskFreeBytes)} left for the member, but should have ` +
     `${byteSizeText(neededBytes(report))} for the log and a second copy of the database.${text}`;
   return [{ severity: "risk", what, remedy }];
 }

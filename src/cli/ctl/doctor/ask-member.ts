@@ -21,6 +21,8 @@ import { waitingReason } from "./waiting-members.ts";
 
 export interface MemberResult extends Pick<MemberFacts, "problem" | "report"> {
   readonly isOfEtcd?: boolean;
+  /** Whether it serves its public pages, although it failed a request. A login, for example, needs a leader. */
+  readonly isRunning?: boolean;
   /** Whether another member responded, as happens if several advertise localhost or a load balancer. */
   readonly isOtherMember?: boolean;
 }
@@ -39,18 +41,26 @@ export async function askMember(
     );
   } catch (error) {
     const failure = session.failures.get(endpoint) ?? errorText(error);
-    return { problem: (await waitingReason(session, endpoint, failure)) ?? failure, report: null };
+    const problem = (await waitingReason(session, endpoint, failure)) ?? failure;
+    const own = session.reached.has(endpoint)
+      ? memberStatusOf(await memberPage(session, endpoint, "/status"))
+      : UNKNOWN;
+    return { problem, report: null, isRunning: own?.memberId === hexId(id) };
   }
 }
 
-/** Returns the reports that a member gets from its peers, by member ID, for the members that cannot be asked. */
+/** Returns the reports that the members at these endpoints get from their peers, by member ID. */
 export async function relayedReports(
   session: Session,
-  endpoint: string,
+  endpoints: readonly string[],
 ): Promise<Map<string, MemberReport>> {
-  const { reports } = variablesOf(await memberPage(session, endpoint, "/debug/vars?reports=all"));
+  const pages = await Promise.all(
+    endpoints.map((each) => memberPage(session, each, "/debug/vars?reports=all")),
+  );
   const relayed = new Map<string, MemberReport>();
-  for (const [id, value] of Object.entries(reports ?? {})) {
+  for (const [id, value] of pages.flatMap((page) =>
+    Object.entries(variablesOf(page).reports ?? {}),
+  )) {
     const report = ownReport.safeParse(value).data;
     if (report === undefined) continue;
     const version = releaseText(ETCD_VERSION, report.version);

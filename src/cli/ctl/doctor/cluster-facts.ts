@@ -48,19 +48,17 @@ export async function clusterFacts(session: Session, unchecked: string[]): Promi
       return { ...found, ...answers };
     }),
   );
-  // The leader is the member that is most likely to reach all others.
-  const alive = (
-    members.find(({ id, report }) => report?.leader === id) ??
-    members.find(({ problem }) => problem === null)
-  )?.endpoint;
+  const responding = members
+    .filter(({ problem }) => problem === null)
+    .map(({ endpoint }) => endpoint);
   const isScarce = members.some(({ report }) => report !== null && needsPrefixes(report));
-  const allRespond = members.every(({ problem }) => problem === null);
+  const allRespond = responding.length === members.length;
   const [alarms, auth, hasQuorum, downIds, relayed] = await Promise.all([
     orNull(client.maintenance.alarm({}, bounded)),
     isAuthEnabled(session),
     quorumOf(session),
     allRespond ? [] : downIdsOf(session, members),
-    allRespond || alive === undefined ? null : relayedReports(session, alive),
+    relayedReports(session, allRespond ? [] : responding),
   ]);
   if (alarms === null) unchecked.push("The alarms could not be read.");
   if (auth === UNKNOWN) unchecked.push("Whether authentication is enabled could not be read.");
@@ -75,15 +73,17 @@ export async function clusterFacts(session: Session, unchecked: string[]): Promi
     views: await views,
     members: members.map((each) => ({
       ...each,
-      report: each.report ?? relayed?.get(hexId(each.id)) ?? null,
+      report: each.report ?? relayed.get(hexId(each.id)) ?? null,
     })),
     isOfEtcd: members.some(({ isLearner, isOfEtcd }) => !isLearner && isOfEtcd),
     alarms: alarms?.alarms,
     hasQuorum,
-    downIds: downIds?.filter((id) => !relayed?.has(hexId(id))),
+    downIds: downIds?.filter(
+      (id) => !relayed.has(hexId(id)) && !members.some((each) => each.id === id && each.isRunning),
+    ),
     isAuthEnabled: auth,
     isAskedAnonymously: !client.options.tls?.cert,
-    space: alive === undefined || !isScarce ? UNKNOWN : await spaceOf(session, alive),
+    space: isScarce ? await spaceOf(session, responding[0]!) : UNKNOWN,
   };
 }
 

@@ -1,0 +1,487 @@
+// Injects one fault at a time into a real cluster. The first finding of the doctor and of /cluster must name the cause
+// and its members, no other finding may blame anything else, and the printed command must help. The small disks are
+// tmpfs mounts, which need root, and strace delays the syncs.
+
+import { expect, test } from "bun:test";
+import { execFileSync, spawnSync } from "node:child_process";
+import { mkdirSync, renameSync, rmSync, writeFileSync } from "node:fs";
+import { PRINTED_COMMAND } from "../../../src/base/printed-commands.ts";
+import { method } from "../../conformance/differential/grpc-client.ts";
+import { hasLongTests } from "../../support/long-test.ts";
+import { Operator, start } from "./doctor-operator.ts";
+
+const canInject = hasLongTests && process.getuid() === 0 && Bun.which("strace") !== null;
+
+/** A cluster, and the means to harm it. `heal` undoes every harm. */
+class Scene {
+  #mounts = [];
+  #cures = [];
+
+  async start({ size = 3, proxied = false, electionMs = 2000, flags = () => [] }) {
+    this.cluster = await start(size, (member) => flags(member, this), { proxied, electionMs });
+    this.flagsOf = (member) => [
+      ...this.cluster.flagsOf("existing"),
+      "--strict-reconfig-check=false",
+      ...flags(member, this),
+    ];
+    this.leader = await this.cluster.waitForLeader();
+    [this.follower, this.other] = this.cluster.othersOf(this.leader);
+    this.operator = new Operator(this.cluster, this.leader);
+    this.headers = {};
+    this.links = this.cluster.links;
+    this.onHeal(() => this.links.heal());
+  }
+
+  onHeal(cure) {
+    this.#cures.push(cure);
+  }
+
+  async heal() {
+    await Promise.all(this.#cures.splice(0).map((cure) => cure()));
+  }
+
+  /** Mounts a small disk, which healing enlarges. Returns no flags. */
+  mount(directory, options) {
+    mkdirSync(directory, { recursive: true });
+    execFileSync("mount", ["-t", "tmpfs", "-o", `${options},mode=700`, "none", directory]);
+    this.#mounts.push(directory);
+    this.onHeal(() => execFileSync("mount", ["-o", "remount,size=2g,nr_inodes=9999", directory]));
+    return [];
+  }
+
+  fillDisk(directory) {
+    spawnSync("dd", ["if=/dev/zero", `of=${directory}/other`, "bs=4k", "count=50000"]);
+  }
+
+  delaySyncs({ pid }, delay) {
+    const calls = [
+      "-e",
+      "trace=fsync,fdatasync",
+      "-e",
+      `inject=fsync,fdatasync:delay_enter=${delay}`,
+    ];
+    const tracer = Bun.spawn(["strace", "-f", "-qq", "-o", "/dev/null", ...calls, "-p", `${pid}`]);
+    this.onHeal(() => tracer.kill("SIGKILL"));
+  }
+
+  put(key, bytes) {
+    const request = { key, value: "v".repeat(bytes) };
+    return this.leader.client.unary(method("KV", "Put"), request, { timeoutMilliseconds: 10_000 });
+  }
+
+  async putUntilRejected(keyOf, bytes) {
+    for (let count = 0; count < 5000 && "ok" in (await this.put(keyOf(count), bytes)); count++);
+  }
+
+  /** Writes ten values per second, one at a time, until the cluster is healed. */
+  keepWriting(bytes) {
+    let running = null;
+    const timer = setInterval(() => {
+      running ??= this.put("load", bytes).finally(() => (running = null));
+    }, 100);
+    this.onHeal(() => clearInterval(timer));
+  }
+
+  async putSmallKeys(count) {
+    for (let first = 0; first < count; first += 100) {
+      const success = Array.from({ length: 100 }, (_, i) => ({
+        request_put: { key: `/users/${first + i}` },
+      }));
+      await this.cluster.ask(method("KV", "Txn"), { success });
+    }
+  }
+
+  async enableAuthentication() {
+    await this.operator.do("cairn ctl user add root:secret; cairn ctl auth enable");
+    this.operator.environment.ETCDCTL_USER = "root:secret";
+    this.headers = { authorization: `Basic ${btoa("root:secret")}` };
+  }
+
+  setAllLinks(change) {
+    for (const { name } of this.cluster.members) {
+      for (const other of this.cluster.members) this.links.set(name, other.name, change);
+    }
+  }
+
+  async page(path, { endpoint } = this.leader) {
+    const response = await fetch(`http://${endpoint}${path}`, { headers: this.headers });
+    return response.json();
+  }
+
+  /** Waits until `check` stops throwing, and fails with its latest error if it does not. */
+  async eventually(check) {
+    let latest;
+    const holds = () =>
+      check().then(
+        () => true,
+        (error) => {
+          latest = error;
+          return false;
+        },
+      );
+    await this.cluster.wait("the diagnosis", holds).catch(() => {
+      throw new Error(`${latest.message}\n${this.operator.latest}`);
+    });
+  }
+
+  async expectWell() {
+    await this.eventually(async () => {
+      expect(await this.operator.try("cairn ctl doctor")).toMatchObject({ code: 0 });
+      const overview = await this.page("/cluster");
+      expect(overview).toMatchObject({ isWell: true, findings: [] });
+      expect(overview.members.filter(({ version }) => version === undefined)).toEqual([]);
+    });
+  }
+
+  async [Symbol.asyncDispose]() {
+    await this.heal();
+    await Promise.all((this.cluster?.members ?? []).map((member) => member.kill()));
+    for (const directory of this.#mounts) spawnSync("umount", ["-l", directory]);
+    await this.cluster?.remove();
+  }
+}
+
+const smallDisk = (member, scene) => scene.mount(member.dataDirectory, "size=40m");
+const ONE_MORE_FAILURE = /one more failure/;
+const COMPACT = "cairn ctl compaction";
+
+/**
+ * In `cause` and `also`, LEADER, FOLLOWER and OTHER stand for the names of the members. `also` matches the further
+ * findings that the fault justifies. `command` must be in the first remedy, and succeed.
+ */
+const FAULTS = {
+  "a follower is killed": {
+    async inject(scene) {
+      await scene.follower.kill();
+      scene.onHeal(() => scene.cluster.restart(scene.follower));
+    },
+    cause: /^FOLLOWER does not respond.*refused/,
+    also: ONE_MORE_FAILURE,
+  },
+  "a follower is frozen": {
+    inject(scene) {
+      scene.follower.pause();
+      scene.onHeal(() => scene.follower.resume());
+    },
+    cause: /^FOLLOWER does not respond/,
+    also: ONE_MORE_FAILURE,
+  },
+  "the link between two followers is cut": {
+    proxied: true,
+    inject: ({ links, follower, other }) =>
+      links.setBoth(follower.name, other.name, { cut: "drop" }),
+    cause: /^(FOLLOWER cannot connect to OTHER|OTHER cannot connect to FOLLOWER): \w/,
+    asks: "follower",
+    command: "cairn ctl member list",
+  },
+  "the link between the leader and a follower is cut, with authentication": {
+    proxied: true,
+    async inject(scene) {
+      await scene.enableAuthentication();
+      scene.links.setBoth(scene.leader.name, scene.follower.name, { cut: "reset" });
+    },
+    cause: /^(LEADER cannot connect to FOLLOWER|FOLLOWER cannot connect to LEADER): \w/,
+    command: "cairn ctl member list",
+  },
+  "a follower is isolated, with authentication": {
+    proxied: true,
+    async inject(scene) {
+      await scene.enableAuthentication();
+      for (const { name } of [scene.leader, scene.other])
+        scene.links.setBoth(name, scene.follower.name, { cut: "drop" });
+    },
+    cause: /^m\d, m\d cannot connect to FOLLOWER: .*timeout/,
+    // Its peers cannot tell this from a crash.
+    asks: null,
+  },
+  "a follower can open connections, but accepts none": {
+    proxied: true,
+    inject(scene) {
+      scene.cluster.stopProxy(scene.follower);
+      scene.onHeal(() => scene.cluster.startProxy(scene.follower));
+    },
+    cause:
+      /^m\d(, m\d)? cannot connect to FOLLOWER: .*refused|^FOLLOWER .*cannot connect to it: .*refused/,
+    also: ONE_MORE_FAILURE,
+  },
+  "the link to a follower is saturated": {
+    proxied: true,
+    inject(scene) {
+      scene.links.set(scene.leader.name, scene.follower.name, { bytesPerSecond: 100_000 });
+      scene.keepWriting(50_000);
+    },
+    cause: /^The link from LEADER to FOLLOWER is saturated/,
+    command: "cairn ctl top",
+  },
+  "a follower receives a snapshot over a slow link": {
+    proxied: true,
+    flags: () => ["--snapshot-count=10", "--snapshot-catchup-entries=5"],
+    async inject(scene) {
+      const { leader, follower, links } = scene;
+      await follower.kill();
+      for (let count = 0; count < 100; count++) await scene.put(`/data/${count}`, 100_000);
+      await scene.cluster.settle();
+      links.set(leader.name, follower.name, { bytesPerSecond: 60_000 });
+      follower.spawn(scene.flagsOf(follower));
+    },
+    cause: /^FOLLOWER is waiting for a snapshot from LEADER\. So far, .* of 1\d MB/,
+  },
+  "the members are too far apart for their timeouts": {
+    proxied: true,
+    inject: (scene) => scene.setAllLinks({ delayMs: 220 }),
+    cause: /^The round-trip time from m\d to m\d is [4-6]\d\d ms/,
+  },
+  "the disk of a follower hangs": {
+    inject(scene) {
+      scene.delaySyncs(scene.follower, "600s");
+      scene.keepWriting(10);
+    },
+    cause: /^The disk of FOLLOWER has not completed an fsync/,
+    remedy: /cairn bench disk/,
+  },
+  "the disk of the leader is slow": {
+    inject(scene) {
+      scene.delaySyncs(scene.leader, "300ms");
+      scene.keepWriting(10);
+    },
+    cause: /^A disk is slow: recent fsyncs took at least [34]\d\d ms on LEADER\.$/,
+    remedy: /cairn bench disk/,
+  },
+  "all disks are slow": {
+    electionMs: 1000,
+    inject(scene) {
+      for (const member of scene.cluster.members) scene.delaySyncs(member, "1200ms");
+      scene.keepWriting(10);
+    },
+    cause: /^3 disks are .*slow.* took at least 1\d{3} ms on/,
+    remedy: /share their storage/,
+  },
+  "a follower gets little CPU time": {
+    inject(scene) {
+      // A CPU limit also stops a process for the rest of each period.
+      let step = 0;
+      const timer = setInterval(
+        () => (step++ % 8 === 0 ? scene.follower.resume() : scene.follower.pause()),
+        100,
+      );
+      scene.onHeal(() => {
+        clearInterval(timer);
+        scene.follower.resume();
+      });
+    },
+    electionMs: 1200,
+    cause: /^FOLLOWER is short of CPU time/,
+    command: "cairn ctl top",
+  },
+  "live keys fill all disks": {
+    flags: smallDisk,
+    inject: (scene) => scene.putUntilRejected((count) => `/blobs/${count}`, 100_000),
+    cause: /^The disk of m\d is almost full.*It holds \d+ MB of data.*sample: \/blobs\//,
+    also: /^The disk of m\d /,
+    command: COMPACT,
+  },
+  "another program fills the disk of one member": {
+    flags: (member, scene) => (member.name === "m3" ? smallDisk(member, scene) : []),
+    inject: (scene) => scene.fillDisk(scene.cluster.member("m3").dataDirectory),
+    cause: /^The disk of m3 (is almost full|has only .*)\. It holds \d+ MB of other files/,
+    remedy: /^Enlarge the disk, or remove other files/,
+  },
+  "a member has no room for a snapshot": {
+    flags: (member, scene) => (member.name === "m3" ? smallDisk(member, scene) : []),
+    async inject(scene) {
+      const [first, , third] = scene.cluster.members;
+      await third.kill();
+      scene.fillDisk(third.dataDirectory);
+      [scene.leader, scene.operator] = [first, new Operator(scene.cluster, first)];
+      for (let count = 0; count < 30; count++) await scene.put(`/data/${count}`, 200_000);
+      scene.cluster.restart(third);
+    },
+    cause: /^The disk of m3 is almost full/,
+    also: /^m3 is waiting for a snapshot/,
+  },
+  "a member cannot start for lack of space": {
+    size: 1,
+    flags: smallDisk,
+    async inject(scene) {
+      const { leader, cluster } = scene;
+      await leader.kill();
+      rmSync(`${leader.dataDirectory}/member`, { recursive: true });
+      scene.fillDisk(leader.dataDirectory);
+      leader.spawn(cluster.flagsOf("new"));
+    },
+    cause: /^The member at .* serves no requests, because its disk is full: .*m1\/data/,
+    asks: null,
+  },
+  "the log that --max-wals=0 keeps fills its own disk": {
+    size: 1,
+    flags({ dataDirectory }, scene) {
+      scene.mount(`${dataDirectory}.log`, "size=30m");
+      return ["--max-wals=0", `--wal-dir=${dataDirectory}.log/wal`];
+    },
+    inject: (scene) => scene.putUntilRejected(() => "key", 100_000),
+    cause: /^The log disk \(--wal-dir\) of m1 is almost full.*of log for --max-wals=0/,
+    remedy: /^Restart the member without --max-wals=0/,
+  },
+  "a disk runs out of inodes": {
+    size: 1,
+    flags: (member, scene) => scene.mount(member.dataDirectory, "size=2g,nr_inodes=60"),
+    inject() {},
+    cause: /^The disk of m1 has \d+ free inodes/,
+  },
+  "the archive becomes unavailable": {
+    size: 1,
+    flags: ({ dataDirectory }) => [`--archive=file://${dataDirectory}.archive`],
+    async inject(scene) {
+      const archive = `${scene.leader.dataDirectory}.archive`;
+      await scene.cluster.settle();
+      renameSync(archive, `${archive}.away`);
+      writeFileSync(archive, "");
+      scene.onHeal(() => {
+        rmSync(archive);
+        renameSync(`${archive}.away`, archive);
+      });
+    },
+    cause: /^m1 cannot .* the archive|cannot be restored from the archive/,
+    also: /archived/,
+  },
+  "the history of one key among many fills the quota": {
+    size: 1,
+    flags: () => ["--quota-backend-bytes=20000000"],
+    async inject(scene) {
+      await scene.putSmallKeys(30_000);
+      for (let count = 0; count < 145; count++) await scene.put("/state/cache", 100_000);
+      await scene.put("/state/cache", 1);
+    },
+    cause: /^m1 uses \d+% of its.*sample: \/state\/ 1[3-6] MB, \/users\/ [12]\.\d MB/,
+    command: COMPACT,
+  },
+  "deleted keys fill the quota": {
+    size: 1,
+    flags: () => ["--quota-backend-bytes=10000000"],
+    async inject(scene) {
+      await scene.putSmallKeys(1000);
+      for (let count = 0; count < 9; count++) await scene.put(`/uploads/${count}`, 950_000);
+      await scene.operator.do("cairn ctl del --prefix /uploads/");
+    },
+    cause: /^m1 uses \d+% of its.*sample: \/uploads\/ [89]\.\d MB of deleted keys/,
+    command: COMPACT,
+  },
+  "the cluster awaits a restore": {
+    size: 1,
+    async inject({ cluster, leader, operator }) {
+      await operator.do("cairn ctl put key value; cairn ctl snapshot save FILE");
+      await leader.terminate();
+      leader.wipe();
+      leader.spawn([...cluster.flagsOf("new"), "--await-restore"]);
+    },
+    cause: /^The cluster serves no keys, because it was started with --await-restore/,
+    command: "cairn ctl restore --snapshot",
+    answer: "--yes",
+  },
+};
+
+const HEALTHY = {
+  "an idle cluster with authentication": {
+    async prepare(scene) {
+      await scene.enableAuthentication();
+      await scene.operator.do("cairn ctl user add guest:secret");
+      const reportsFor = async (name) => {
+        const login = { name, password: "secret" };
+        const { ok } = await scene.leader.client.unary(method("Auth", "Authenticate"), login);
+        const headers = ok ? { authorization: ok.token } : {};
+        const url = `http://${scene.leader.endpoint}/debug/vars?reports=own`;
+        return "reports" in (await (await fetch(url, { headers })).json());
+      };
+      expect(await Promise.all(["root", "guest", "nobody"].map(reportsFor))).toEqual([
+        true,
+        false,
+        false,
+      ]);
+    },
+  },
+  "a busy cluster": {
+    async prepare(scene) {
+      let isBusy = true;
+      const write = async (_, writer) => {
+        for (let count = 0; isBusy && count < 1000; count++)
+          await scene.put(`/busy/${writer}`, 100);
+      };
+      const writers = Promise.all(Array.from({ length: 64 }, write));
+      scene.onHeal(() => {
+        isBusy = false;
+        return writers;
+      });
+      await scene.eventually(async () =>
+        expect((await scene.page("/cluster")).revision).toBeGreaterThan(5000),
+      );
+    },
+  },
+  "distant members with timeouts to match": {
+    proxied: true,
+    flags: () => ["--heartbeat-interval=250", "--election-timeout=2500"],
+    async prepare(scene) {
+      scene.setAllLinks({ delayMs: 150 });
+      await scene.eventually(async () =>
+        expect((await scene.operator.report()).notes).toMatchObject([{ check: "network" }]),
+      );
+    },
+  },
+  "a cluster just after a rolling restart": {
+    async prepare({ cluster, operator }) {
+      for (const member of cluster.members) {
+        await member.terminate();
+        cluster.restart(member);
+        await cluster.waitHealthy();
+      }
+      expect((await operator.report()).findings.map(({ check }) => check)).not.toContain("peers");
+    },
+  },
+};
+
+async function checkDiagnosis(scene, { cause, also = cause, asks = "leader", remedy = /./ }) {
+  const named = ({ source }) =>
+    new RegExp(source.replace(/LEADER|FOLLOWER|OTHER/g, (role) => scene[role.toLowerCase()].name));
+  const check = (texts) => {
+    expect(texts[0]).toMatch(named(cause));
+    expect(texts.filter((text) => !named(cause).test(text) && !named(also).test(text))).toEqual([]);
+  };
+  let first;
+  await scene.eventually(async () => {
+    const { findings } = await scene.operator.report();
+    check(findings.map(({ what }) => what));
+    [first] = findings;
+    if (asks !== null)
+      check((await scene.page("/cluster", scene[asks])).findings.map(({ text }) => text));
+  });
+  expect(first.remedy).toMatch(remedy);
+  return first.remedy;
+}
+
+for (const [name, fault] of Object.entries(FAULTS)) {
+  test.concurrent.skipIf(!canInject)(name, async () => {
+    await using scene = new Scene();
+    await scene.start(fault);
+    await fault.inject(scene);
+    const remedy = await checkDiagnosis(scene, fault);
+    if (fault.command !== undefined) {
+      const command = remedy
+        .match(new RegExp(PRINTED_COMMAND, "g"))
+        .find((each) => each.startsWith(fault.command));
+      const { revision } = await scene.page("/cluster");
+      await scene.operator.do(`${command.replace("REVISION", revision)} ${fault.answer ?? ""}`);
+    }
+    await scene.heal();
+    // A disk shows that it has recovered only when it syncs.
+    scene.keepWriting(10);
+    await scene.expectWell();
+  });
+}
+
+for (const [name, healthy] of Object.entries(HEALTHY)) {
+  test.concurrent.skipIf(!hasLongTests)(`no finding: ${name}`, async () => {
+    await using scene = new Scene();
+    await scene.start(healthy);
+    await healthy.prepare(scene);
+    await scene.expectWell();
+  });
+}
