@@ -49,6 +49,9 @@ test("LogReader returns each committed entry once, as it counts in the end", () 
       log.flush(() => {});
       while (disk.step());
       if (random.chance(0.3)) readAll();
+      // Whatever has been replaced, nothing follows the last entry.
+      const atEnd = new LogReader(disk, DIRECTORY, entries.length);
+      expect(runSteps(atEnd.read(entries.length + 1))).toBeNull();
     }
     readAll();
     expect(read).toEqual(entries.slice(0, read.length));
