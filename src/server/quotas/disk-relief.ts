@@ -44,6 +44,8 @@ export interface DiskReliefParts {
 const WORKING_PAGES_BYTES = 512 * 1024;
 /** Time for which a leader lets writes wait, so that a burst does not cost a working archive its continuity. */
 const ARCHIVE_WAIT_MS = 2000;
+/** An archive that has lost its log this recently is still down, so it is not waited for again. */
+const ARCHIVE_DOWN_MS = 60_000;
 /** Time within which the file system is expected to have freed the removed segments. */
 const FREEING_MS = 1000;
 
@@ -53,6 +55,7 @@ export class DiskRelief {
   #isDefragmenting = false;
   /** Time at which the archive loses its log; Infinity while that is not needed. */
   #archiveDeadlineMs = Number.POSITIVE_INFINITY;
+  #archiveRevokedMs = Number.NEGATIVE_INFINITY;
   /** Outcome of the latest trim. */
   #trimmed = { untilMs: 0, bytes: 0, hasFailed: false };
   /** Free pages that the latest defragmentation could not remove. A later compaction may change that. */
@@ -171,6 +174,7 @@ export class DiskRelief {
         bytes,
       });
     }
+    if (revoked.includes("archive")) this.#archiveRevokedMs = clock.monotonicMs();
     // A snapshot is useless without the entries that follow it.
     if (revoked.includes("peer")) this.#revokeTransfers(({ holder }) => holder === "peer");
     const { sizeBytes } = wal;
@@ -196,9 +200,10 @@ export class DiskRelief {
     const goalBytes = Math.min(shortfallBytes + 1, bytesWithout(all));
     const choices: LogHolder[][] = [[], peers, ["archive"]];
     const holders = choices.find((each) => bytesWithout(each) >= goalBytes) ?? all;
-    // A follower keeps log for the archive only in case it becomes the leader.
-    const waits = holders.includes("archive") && isLeader();
     const nowMs = clock.monotonicMs();
+    const isDown = nowMs - this.#archiveRevokedMs < ARCHIVE_DOWN_MS;
+    // A follower keeps log for the archive only in case it becomes the leader.
+    const waits = holders.includes("archive") && isLeader() && !isDown;
     this.#archiveDeadlineMs = waits
       ? Math.min(this.#archiveDeadlineMs, nowMs + ARCHIVE_WAIT_MS)
       : Infinity;

@@ -41,8 +41,8 @@ export class FreeSpace {
     wal.allocate = this.log.allocate;
   }
 
-  /** Frees the reserves, which leaves room for the last commit. */
-  stop(): void {
+  /** Frees the reserves. This follows the last checkpoint of the index, which would otherwise take their space. */
+  close(): void {
     for (const volume of this.volumes) volume.close();
   }
 

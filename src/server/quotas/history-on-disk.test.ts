@@ -118,6 +118,18 @@ test("a single voter keeps its history if compacting all of it could not make ro
   overwrite(world, 1);
 });
 
+test("a stop frees the whole reserve, and lets no checkpoint take it", () => {
+  const world = start();
+  const { disk } = world;
+  world.run(1000);
+  for (let i = 0; i < 1200; i++) world.put(`key/${i}`);
+  world.run(2000);
+  disk.capacityBytes = disk.usedBytes();
+  const { reservedBytes } = world.member.parts.freeSpace.database;
+  world.stop();
+  expect([reservedBytes > 5e6, disk.freeBytes() >= reservedBytes]).toEqual([true, true]);
+});
+
 test("a lack of inodes causes one warning", () => {
   const logger = new RecordingLogger();
   const world = start({ logger });

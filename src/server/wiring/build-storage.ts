@@ -76,7 +76,6 @@ export function buildStorage(
     databaseDirectory: state.storage.snapshotDirectory,
     logDirectory: options.walDirectory,
   });
-  parts.add(freeSpace);
   const background = new Background(clock, (units) => memory.noteSlice(units));
   parts.add(background);
   if (options.isInMemory !== true) node.storage.loading = { background, onLoaded: wake };

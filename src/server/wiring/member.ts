@@ -344,6 +344,7 @@ export class Member {
       this.flushAuditLog();
       parts.checkpointer.end();
       wal.close();
+      parts.freeSpace.close();
       database.abandon(parts.corruption.cause!, done);
     };
     // A corrupt database is never committed, and the last commit may be what finds the corruption.
@@ -359,6 +360,7 @@ export class Member {
       parts.logTrimmer.saveLast(() => {
         wal.close();
         database.close();
+        parts.freeSpace.close();
         done();
       });
     };
