@@ -24,8 +24,8 @@ export class LogLockWatch {
 
   #accepts(found: BigIntStats | undefined): boolean {
     if (found?.ino !== this.#known.ino || found.dev !== this.#known.dev) return false;
-    // `touch` sets all three times to the present. A copy leaves the access time, or sets an earlier one.
-    if (found.mtimeNs === found.atimeNs && found.mtimeNs === found.ctimeNs) this.#known = found;
+    // `touch` sets both times. A plain copy leaves the access time, and the owner record reveals any other.
+    if (found.mtimeNs === found.atimeNs) this.#known = found;
     return found.mtimeNs === this.#known.mtimeNs;
   }
 }

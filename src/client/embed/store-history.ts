@@ -7,6 +7,8 @@ import type { OtherPrograms } from "./other-programs.ts";
 const MODE = "auto-compaction-mode";
 const RETENTION = "auto-compaction-retention";
 const HOUR_MS = 3_600_000;
+/** The longest duration that a member can parse, about 292 years. */
+const HOURS_MAX = 2_562_047;
 const CALL = { timeoutMs: 30_000 };
 
 interface Retention {
@@ -56,7 +58,8 @@ export class StoreHistory {
   async #change(kv: Kv, history: string, others: OtherPrograms | undefined): Promise<void> {
     const before = await retentionOf(kv, history);
     if (!this.#shouldChange(before, history, others)) return;
-    await kv.etcd.settingSet({ name: RETENTION, value: history }, CALL);
+    const value = msOf(history) < HOURS_MAX * HOUR_MS ? history : `${HOURS_MAX}h`;
+    await kv.etcd.settingSet({ name: RETENTION, value }, CALL);
     if (!before.isPeriodic) await kv.etcd.settingSet({ name: MODE, value: "periodic" }, CALL);
     if (before.isShortened) {
       warnOnce(`the history of ${this.#name} was shortened from ${before.text} to ${history}`);
@@ -75,7 +78,7 @@ export class StoreHistory {
 }
 
 function msOf(duration: string): number {
-  return Number(scanDurationMs(duration));
+  return Math.min(Number(scanDurationMs(duration)), HOURS_MAX * HOUR_MS);
 }
 
 async function retentionOf({ etcd }: Kv, history: string): Promise<Retention> {

@@ -258,7 +258,7 @@ const TXN_LIMIT =
   "An opened directory has its URL in the file member/endpoint";
 
 const RETENTION_HINT =
-  '; it may be older than the retention (the option "history" of open, or auto-compaction-retention)';
+  '; it may precede a restore or the retention (the option "history" of open, or auto-compaction-retention)';
 
 const DIAL_FAILURE = /desc = "(?:transport: )?(?:Error while dialing: )?(?:dial tcp )?(.*)"$/s;
 

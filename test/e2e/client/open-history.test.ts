@@ -53,6 +53,7 @@ test("a directory remembers its history, only a shorter one warns, and the store
   expect(warnings()).toEqual([]);
   expect(await retentionAfter(store, { history: "5m" })).toBe("5m");
   expect(warnings()).toEqual([expect.stringContaining("shortened from 24h0m0s to 5m")]);
+  expect(await retentionAfter(store, { history: "999999d" })).toBe("2562047h");
   await kv.close();
   const sizes = readdirSync(store, { recursive: true }).map(
     (name) => statSync(join(store, name)).size,
