@@ -51,7 +51,8 @@ export class Archiver {
     this.#prover = new Prover(options, (reason) => this.#maintenance.noteCorruption(reason));
     this.#ownership = new Ownership({
       ...options,
-      position,
+      // A single member must keep renewing its lease while it cannot begin the timeline after a gap.
+      position: () => position() ?? (source.isAlone() ? this.#writer.beforeGap : null),
       attemptedNumber: () => this.#writer.attemptedNumber,
       isAlone: () => source.isAlone(),
       onRenewed: () => this.#notify(),

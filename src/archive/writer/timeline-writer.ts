@@ -93,6 +93,8 @@ export interface WriteOptions {
 export class TimelineWriter {
   /** Null until the archive was read, and after a surprise there. */
   position: Position | null = null;
+  /** The last position if the log no longer has the entries after it, until the writer has another one. */
+  beforeGap: Position | null = null;
   /** Whether this instance has fenced off all earlier instances of a single member. */
   isOwner = false;
   /** Revision of the latest mark that this instance archived; 0 if there is none. */
@@ -193,6 +195,7 @@ export class TimelineWriter {
     const { position } = this;
     if (position === null) return false;
     const entries = await this.#readEntries(position.last.index, limit);
+    this.beforeGap = entries === null ? position : null;
     if (entries === null) this.position = null;
     if (entries === null || (entries.length === 0 && !isRequired)) return false;
     const last = entries.length === 0 ? position.last : this.#identityOf(entries.at(-1)!);

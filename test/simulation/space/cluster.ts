@@ -5,6 +5,7 @@ import { enableVerify } from "../../../src/base/assert.ts";
 import { utf8, utf8Text } from "../../../src/base/bytes.ts";
 import { DiskError } from "../../../src/io/index.ts";
 import { METHODS } from "../../../src/server/quotas/testing/writes.ts";
+import { Bucket } from "../archive/bucket.ts";
 import { copyDirectory } from "../archive/disks.ts";
 import { expectNoViolation, runOnStage } from "../archive/stage-run.ts";
 import { ClientCall } from "../client-call.ts";
@@ -75,7 +76,7 @@ class Instance extends SupervisedMember {
       },
       options: { walSegmentBytes: undefined },
       network,
-      bucket: setup.bucket ?? null,
+      bucket: this.cluster.bucket,
       remoteCluster: () => undefined,
     };
   }
@@ -103,6 +104,7 @@ class Cluster {
     // These checks take too long with thousands of keys, and the other simulators run them.
     stage.deadlines.watch = () => {};
     enableVerify(false);
+    this.bucket = setup.hasArchive ? new Bucket(stage, 5) : null;
     this.network = new SimNetwork(stage.world);
     this.names = Array.from({ length: setup.size }, (_, i) => `m${i + 1}`);
     this.#processes = this.names.map((name) => new Instance(this, name, null));

@@ -174,6 +174,31 @@ long("a full member that has missed the deletion receives the emptied database",
   );
 });
 
+long.each([1, 3])(
+  "%d members serve while their archive is read-only, and then begin a timeline",
+  (size) => {
+    simulate({ size, hasArchive: true, diskMib: 20, flags: SMALL_QUOTA }, async (cluster) => {
+      const { bucket, stage } = cluster;
+      await cluster.ready();
+      await stage.sleep(5000);
+      bucket.traps.add((_, request) =>
+        request.startsWith("create") ? { delayMs: 5, outcome: "rejected" } : null,
+      );
+      bucket.traps.delete = () => false;
+      for (let i = 0; i < 30; i++) {
+        await overwrite(cluster, 3);
+        await stage.sleep(6000);
+      }
+      bucket.heal();
+      await cluster.until(
+        "a new timeline",
+        async () => (await bucket.files.timelines()).length > 1,
+      );
+      expect(cluster.restarts).toBe(0);
+    });
+  },
+);
+
 long("a transfer continues on a full member", () => {
   simulate({ size: 1 }, async (cluster) => {
     await cluster.ready();
