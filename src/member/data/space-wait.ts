@@ -14,6 +14,8 @@ import {
 const POLL_MS = 500;
 /** Longest delay between two starts while the disk takes a trial write, but not what the member needs. */
 const DELAY_MS_MAX = 30_000;
+/** The ports are closed during each start, so consecutive probes must not all meet one. */
+const DELAY_MS_MIN = 4000;
 const TRIAL_BYTES = 256 * 1024;
 const TRIAL_FILE = "space-trial.tmp";
 
@@ -43,7 +45,8 @@ export class SpaceWait {
     const clock = this.#clock;
     const freeBytes = (): number => leastFreeBytes(this.#disk, [directory]) ?? 0;
     const improvedBytes = 2 * freeBytes() + TRIAL_BYTES;
-    const dueMs = clock.monotonicMs() + backoffDelayMs(this.#failures, POLL_MS, DELAY_MS_MAX);
+    const dueMs =
+      clock.monotonicMs() + backoffDelayMs(this.#failures - 1, DELAY_MS_MIN, DELAY_MS_MAX);
     while (!signal.aborted) {
       const isDue = clock.monotonicMs() >= dueMs || freeBytes() >= improvedBytes;
       if (isDue && (await this.#takesWrite(`${directory}/${TRIAL_FILE}`))) return;

@@ -29,6 +29,7 @@ export interface DiskReliefParts {
     releasableBytes(revoked: readonly LogHolder[]): number;
     release(revoked: readonly LogHolder[], done: () => void): void;
   };
+  readonly committer: { commit(done: () => void): void };
   readonly compactor: { hurry(): void };
   readonly defragmenter: { run(done: () => void): void };
   readonly clock: Clock;
@@ -126,7 +127,7 @@ export class DiskRelief {
   }
 
   #releasePages(shouldDefragment: boolean): void {
-    const { database, store, compactor, defragmenter } = this.#parts;
+    const { database, store, compactor, committer } = this.#parts;
     const stepBytes = database.growthStepBytes();
     // A transfer that costs little continues, so that a full member can be backed up.
     this.#revokeTransfers(
@@ -138,13 +139,21 @@ export class DiskRelief {
     const isBlocked = store.isCompacting() || database.openReadTransactions() > 0;
     if (!shouldDefragment || isBlocked || this.#isDefragmenting) return;
     this.#isDefragmenting = true;
+    // The pages that the open batch has dropped can be reused only after its commit.
+    committer.commit(() => this.#defragment(false));
+  }
+
+  #defragment(isRetry: boolean): void {
+    const { database, store, defragmenter } = this.#parts;
     const compactRevision = store.compactRevision();
     const inUseBytes = database.inUseBytes();
     defragmenter.run(() => {
-      this.#isDefragmenting = false;
-      const bytes =
-        database.sizeBytes() - Math.max(inUseBytes, database.inUseBytes()) - database.pinnedBytes();
-      this.#scattered = { bytes: Math.max(0, bytes), compactRevision };
+      const neededBytes = Math.max(inUseBytes, database.inUseBytes()) + database.pinnedBytes();
+      const bytes = Math.max(0, database.sizeBytes() - neededBytes);
+      // The first run may have joined one that began before the pages were free.
+      this.#isDefragmenting = !isRetry && bytes > WORKING_PAGES_BYTES;
+      if (this.#isDefragmenting) this.#defragment(true);
+      else this.#scattered = { bytes, compactRevision };
     });
   }
 

@@ -77,6 +77,7 @@ export function buildSpace(
     database,
     wal,
     logTrimmer,
+    committer,
     compactor,
     defragmenter,
     clock,
