@@ -12,8 +12,8 @@ export interface Disk {
    */
   open(path: string, options?: OpenOptions): DiskFile;
   exists(path: string): boolean;
-  /** Like `exists`, but on another thread, for periodic checks. A disk that cannot hang need not have it. */
-  readonly existsInBackground?: ((path: string) => Promise<boolean>) | undefined;
+  /** Like `exists`, but on another thread, for periodic checks. Undefined for a disk that cannot hang. */
+  readonly existsInBackground: ((path: string) => Promise<boolean>) | undefined;
   isDirectory(path: string): boolean;
   /** Returns whether the path is a mount point or a symbolic link. */
   isMountOrLink(path: string): boolean;

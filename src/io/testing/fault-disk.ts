@@ -56,6 +56,7 @@ interface OutstandingSync {
 }
 
 export class FaultDisk implements Disk {
+  readonly existsInBackground: undefined;
   /** Whether a sync or a background truncation completes within the call or when `step` is called. */
   syncMode: "immediate" | "step" = "immediate";
   /** False makes it a file system that cannot exchange two names. */

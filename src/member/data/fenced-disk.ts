@@ -19,6 +19,7 @@ export class FencedDisk {
     this.disk = {
       open: (path, options) => this.#track(use().open(path, options)),
       exists: (path) => disk.exists(path),
+      existsInBackground: disk.existsInBackground,
       isDirectory: (path) => disk.isDirectory(path),
       freeBytes: (directory) => disk.freeBytes(directory),
       space: disk.space,
