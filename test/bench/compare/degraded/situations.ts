@@ -183,9 +183,9 @@ export function oneSlowMember(role: "leader" | "follower", resource: "disk" | "l
     const work = async () => {
       await using stack = new AsyncDisposableStack();
       const clients = others.map((url) => stack.use(connect(cluster, url)));
-      const load = (seconds: number) =>
-        closedLoop(16, afterSeconds(seconds * scale), (index) => put(clients[index % 2]!, index));
-      await load(3);
+      const write = (index: number) => put(clients[index % 2]!, index);
+      const load = (seconds: number) => closedLoop(16, afterSeconds(seconds * scale), write);
+      await closedLoop(128, (index) => index >= 30_000 * scale, write);
       const healthy = await load(3);
       if (resource === "disk") stack.use(await delaySyncs([cluster.pids[slow]!], 1200));
       else cluster.hostOf(slow).limitLink(1);
