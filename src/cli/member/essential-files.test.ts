@@ -51,7 +51,8 @@ test.each([
   ["chmod 640 db && ln db link", true],
   ["touch db", true],
   ["cp other db", false],
-  ["touch -t 202001010000 other && cp -p other db", false],
+  ["touch -t 202001010000 db", true],
+  ["touch -m -t 202001010000 other && cp -p other db", false],
 ])("after `%s`, the store is the same: %p", async (command, isSame) => {
   const { directory, database, log, disk } = member();
   fs.utimesSync(database, 1, 1);

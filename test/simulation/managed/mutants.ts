@@ -101,7 +101,7 @@ const MUTANTS: readonly [name: string, focus: string, ...edits: Edit[]][] = [
   [
     "a member without a leader recovers the quorum by itself",
     "volumes",
-    edit("member/recovery/watch-requests.ts", "if (!files.hasRequest()) continue;", ""),
+    edit("member/recovery/watch-requests.ts", "if (!hasRequest) continue;", ""),
     edit("member/recovery/watch-requests.ts", "isPreview || !files.accept()", "false"),
   ],
   [

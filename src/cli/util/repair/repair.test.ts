@@ -141,7 +141,7 @@ test("the report advises the only member to restore", () => {
   const fixture = new RepairFixture();
   makeLog(fixture.disk, [1, 1, 1], { term: 1, vote: 0n, commit: 3 });
   makeDatabase(fixture.disk, PATHS.databasePath, { index: 9, term: 1, members: [memberOf(SELF)] });
-  const advice = () => reportLines(PATHS, look(fixture)).at(-1);
+  const advice = () => reportLines(PATHS, look(fixture)).join("\n");
   expect(advice()).toContain("this is the only member, so restore a snapshot");
   expect(advice()).not.toContain("--from-peers");
   fixture.disk.remove(PATHS.databasePath);
