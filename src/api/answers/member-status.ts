@@ -88,8 +88,8 @@ export const memberStatus = z.strictObject({
   alarms: z.array(z.string()).check(z.describe("Types of the active alarms, such as NOSPACE.")),
   isMemoryFull: z.boolean(),
   isDiskFull: z
-    .boolean()
-    .check(z.describe("Whether this member, or every quorum, lacks disk space.")),
+    .optional(z.boolean())
+    .check(z.describe("Whether this member, or every quorum, lacks disk space. Requires a login.")),
   isDiskStalled: z.boolean(),
   awaitsRestore: z
     .optional(z.boolean())

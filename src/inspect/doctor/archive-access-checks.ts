@@ -11,7 +11,10 @@ const COPY_KEYS =
 const FAILURES: Readonly<Record<string, readonly [what: string, remedy: string]>> = {
   "missing-key": ["cannot decrypt the archive", COPY_KEYS],
   unreadable: ["cannot read the archive", `Check its credentials and its mounts. ${SEE_LOG}`],
-  unwritable: ["cannot write to the archive", `Check its permissions. ${SEE_LOG}`],
+  unwritable: [
+    "cannot write to the archive",
+    `Check its permissions and the archive's free space. ${SEE_LOG}`,
+  ],
   timeout: ["gets no response from the archive", "Check its network and its --archive-endpoint."],
   empty: [
     "finds the archive empty, although other members do not",

@@ -25,7 +25,8 @@ const archiveOfEach = each(
       const what =
         "The latest state cannot be restored from the archive: objects are missing or cannot be listed.";
       const remedy =
-        `${name} is uploading the database again. Check that member's log, and ` +
+        `${name} is uploading the database again. That is expected if it has released its log during an ` +
+        `outage of the archive. Otherwise, check that member's log, and ` +
         "check the bucket for lifecycle rules that delete objects.";
       return { severity: "fault", what, remedy };
     }

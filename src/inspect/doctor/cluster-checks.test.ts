@@ -109,12 +109,61 @@ const failing = (id: number, ids: string[], error: string, leader = 2n): MemberF
   const peerProblems = ids.map((memberId) => ({ memberId, error }));
   return member(id, { report: { ...REPORT, leader, peerProblems } });
 };
+const linked = (id, link, rest = {}) =>
+  member(id, {
+    report: {
+      ...REPORT,
+      uptimeSeconds: 900,
+      links: [{ memberId: 3n, isConnected: true, ...link }],
+      ...rest,
+    },
+  });
 const WRONG_SECRET = "it has a different join secret";
 
 /** The problem, and for each expected finding its check, description and remedy. */
 const TROUBLES: [string, Partial<ClusterFacts>, [check: string, what: RegExp, remedy: RegExp][]][] =
   [
     ["nothing", {}, []],
+    [
+      "a member was restarted twice",
+      { members: [linked(1, { failures: 2 }), member(2), member(3)] },
+      [],
+    ],
+    [
+      "a member keeps crashing",
+      {
+        members: [
+          linked(1, { failures: 6, failure: "closed" }),
+          member(2),
+          linked(3, {}, { uptimeSeconds: 4 }),
+        ],
+      },
+      [["peers", /^m3 seems to keep restarting/, /end of its log/]],
+    ],
+    [
+      "large packets are dropped",
+      {
+        members: [
+          member(1),
+          linked(2, { failures: 2, failure: "the member does not respond", roundTripMs: 2900 }),
+          linked(3, {}, { isCutOff: true }),
+        ],
+      },
+      [["peers", /from m2 to m3 2 times/, /MTU/]],
+    ],
+    [
+      "the member that collects the facts has the wrong clock",
+      { members: [0, 6e5, 6e5].map((clockAheadMs, at) => linked(at + 1, {}, { clockAheadMs })) },
+      [["clocks", /m1 is 600 s behind the other/, /set-ntp/]],
+    ],
+    [
+      "a member has no descriptor for the doctor's connection",
+      third({
+        problem: "connection reset by peer",
+        report: { ...REPORT, openFiles: 127, openFilesMax: 256 },
+      }),
+      [["files", /beyond 106 connections/, /LimitNOFILE/]],
+    ],
     ["a self-managed cluster has settled", managed({}), []],
     [
       "a self-managed cluster is promoting a learner",

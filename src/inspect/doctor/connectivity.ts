@@ -28,12 +28,12 @@ export function runningVoterCount(facts: ClusterFacts): number {
   return voters(facts).filter((member) => isRunning(member, facts)).length;
 }
 
-/** Returns whether some member has a connection to this one. A frozen member keeps its connections for a while. */
+/** Returns whether some member has a connection with this one. A frozen member keeps them for a while. */
 export function isConnectedToAPeer(id: bigint, members: readonly MemberFacts[]): boolean {
   return members.some(({ report }) =>
     report?.links?.some(
-      ({ memberId, isConnected, queuedRoundTripMs = 0 }) =>
-        memberId === id && isConnected && queuedRoundTripMs < electionMsOf(report),
+      ({ memberId, isConnected, hasIncoming, queuedRoundTripMs = 0 }) =>
+        memberId === id && (isConnected ? queuedRoundTripMs < electionMsOf(report) : hasIncoming),
     ),
   );
 }

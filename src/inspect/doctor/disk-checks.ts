@@ -10,6 +10,8 @@ import { schedulingMs } from "./process-checks.ts";
 const SLOW_SYNC_SECONDS = 0.1;
 /** A write waits for the running sync and then for its own, so a disk hangs only after more than two of them. */
 const HUNG_SYNCS = 3;
+/** The syncs of a disk that is known to be slow vary widely, so it gets at least this long. */
+const SLOW_DISK_HUNG_SECONDS = 10;
 export const CHECK_DISK =
   "Check the kernel log on its machine, and replace the disk if it is " +
   "failing. To measure the disk, run: cairn bench disk DIR";
@@ -39,7 +41,8 @@ function diskSeconds(seconds: number | undefined, report: MemberReport): number 
 
 function isHung(report: MemberReport): boolean {
   const { stalledSeconds, recentSyncSeconds = 0 } = report;
-  return diskSeconds(stalledSeconds, report) > Math.max(1, HUNG_SYNCS * recentSyncSeconds);
+  const secondsMin = recentSyncSeconds > SLOW_SYNC_SECONDS ? SLOW_DISK_HUNG_SECONDS : 1;
+  return diskSeconds(stalledSeconds, report) > Math.max(secondsMin, HUNG_SYNCS * recentSyncSeconds);
 }
 
 function isSlow(report: MemberReport): boolean {

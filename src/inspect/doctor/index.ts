@@ -24,7 +24,7 @@ export {
 } from "./member-report.ts";
 export { lostQuorumFinding, noLeaderFinding } from "./quorum-checks.ts";
 export { cutOffFinding } from "./replication-checks.ts";
-export { waitingForSpaceFinding } from "./room-checks.ts";
+export { FREE_INODES_MIN, waitingForSpaceFinding } from "./room-checks.ts";
 export { clientCertificateFinding } from "./security-checks.ts";
 export { needsPrefixes } from "./space-checks.ts";
 export { clusterSummary } from "./summary.ts";

@@ -22,6 +22,8 @@ const boolean = fact(z.boolean());
 const link = z.object({
   memberId: JSON_ID,
   isConnected: z.boolean(),
+  /** Whether the peer has opened a connection in the other direction. */
+  hasIncoming: z.boolean(),
   /** Recent round-trip time of heartbeats. */
   roundTripMs: number,
   /** Recent round-trip time behind the log entries that wait to be sent. */

@@ -14,6 +14,7 @@ import type { Finding } from "./finding.ts";
 import { type ClusterCheck, nameOf, namesOf, reporting } from "./member-check.ts";
 import { hasDiverged } from "./one-history.ts";
 import { hasPeerFinding } from "./peer-checks.ts";
+import { lacksDescriptors } from "./process-checks.ts";
 import { snapshotFinding } from "./replication-checks.ts";
 import { isWaitingForSpace } from "./room-checks.ts";
 import { emptyMemberFinding, isSelfManaged, survivorOf } from "./self-managed-checks.ts";
@@ -32,6 +33,7 @@ function isSilent({ report, isLearner }: MemberFacts, facts: ClusterFacts): bool
 /** Returns whether another check has found why this member does not respond. */
 function isExplained(member: MemberFacts, facts: ClusterFacts): boolean {
   if (isWaitingForSpace(member) || snapshotFinding(member, facts) !== null) return true;
+  if (member.report !== null && lacksDescriptors(member.report)) return true;
   // A member that fails requests also fails the login, but its peers have passed on its report.
   if (isImpaired(member, facts) || hasDiskFault(member)) return true;
   return hasPeerFinding(member, facts) || hasDiverged(member, facts);

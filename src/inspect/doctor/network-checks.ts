@@ -58,7 +58,7 @@ function congestionFindings(facts: ClusterFacts): Finding[] {
       `The link from ${nameOf(from)} to ${nameOf(to)} is saturated or loses packets: a round trip ` +
       `takes at least ${Math.round(link.queuedRoundTripMs!)} ms instead of ${Math.ceil(link.fastestRoundTripMs!)} ms.`,
     remedy:
-      "Check the bandwidth and the packet loss between the two machines. " +
+      "Check the bandwidth, the packet loss and the MTU between the two machines. " +
       "To find the clients that write the most, run: cairn ctl top --once",
   }));
 }
@@ -90,11 +90,13 @@ function roundTripsOf(report: MemberReport, facts: ClusterFacts): { text: string
   if (links === undefined) {
     return [{ text: "its peers is at least", ms: Math.round(roundTripSeconds * 1000) }];
   }
-  return links.flatMap(({ memberId, roundTripMs, fastestRoundTripMs = 0 }) => {
+  return links.flatMap(({ memberId, roundTripMs, fastestRoundTripMs = 0, failures }) => {
     const to = facts.members.find(({ id }) => id === memberId);
     if (!to?.report || roundTripMs === undefined) return [];
-    // A snapshot fills the link's buffers, and a lack of CPU delays the responses. Neither is distance.
+    // Stalls, a snapshot and a lack of CPU delay the responses too, but are not distance.
     const isDisturbed =
+      failures > 0 ||
+      roundTripMs > electionMsOf(report) ||
       [report, to.report].some(({ snapshotTransfers }) => snapshotTransfers?.length) ||
       schedulingMs(report) + schedulingMs(to.report) > roundTripMs / 2;
     return [

@@ -2,6 +2,7 @@
 import type { PeerProblem } from "../../api/answers/index.ts";
 import { hexId } from "../../base/hex-id.ts";
 import { shellWord } from "../../base/shell-word.ts";
+import { brokenLinkFindings, brokenLinksOf } from "./broken-links.ts";
 import type { ClusterFacts, MemberFacts } from "./cluster-facts.ts";
 import { hasJustStarted, isRunning } from "./connectivity.ts";
 import type { Finding } from "./finding.ts";
@@ -12,10 +13,6 @@ const CORRECT_URL = "correct its address: cairn ctl member update ID --peer-urls
 const CHECK_ROUTE =
   "Both members are running, so check the firewall, the routes, any proxy and the name resolution " +
   "between them. To see the peer URLs, run: cairn ctl member list -w table";
-/** A restart of a peer breaks each connection to it once, so more breaks than this show a problem of the link. */
-const BREAKS_MAX = 4;
-/** The time for which members count broken connections. */
-const BREAKS_SECONDS = 60;
 
 /** Errors that show that something responds at the peer URL. A plain restart or an empty disk would not fix them. */
 const REMEDIES: readonly (readonly [error: RegExp, remedy: string])[] = [
@@ -51,15 +48,19 @@ interface Failure {
 export const peers: ClusterCheck = {
   name: "peers",
   question: "Can the members connect to each other's peer URLs?",
-  look: (facts) => [
-    ...[...Map.groupBy(failuresOf(facts), ({ to }) => to.id).values()].map(findingOf),
-    ...breakFindings(facts),
-  ],
+  look: (facts) => {
+    const failures = failuresOf(facts);
+    const broken = brokenLinksOf(facts).filter(
+      ({ from, to }) => !failures.some((each) => each.from.id === from.id && each.to.id === to.id),
+    );
+    const byTarget = Map.groupBy(failures, ({ to }) => to.id);
+    return [...[...byTarget.values()].map(findingOf), ...brokenLinkFindings(broken)];
+  },
 };
 
 /** Returns whether the check `peers` explains why this member is cut off, so that other checks need not guess. */
 export function hasPeerFinding({ id }: MemberFacts, facts: ClusterFacts): boolean {
-  return failuresOf(facts).some(
+  return [...failuresOf(facts), ...brokenLinksOf(facts).filter(({ isHarmful }) => isHarmful)].some(
     ({ from, to }) => from.id !== to.id && (from.id === id || to.id === id),
   );
 }
@@ -88,27 +89,6 @@ function failuresOf(facts: ClusterFacts): Failure[] {
         each.remedy === CHECK_ROUTE,
     )
     .sort((a, b) => Number(hasLeader(a.to)) - Number(hasLeader(b.to)));
-}
-
-/** Reports connections that can be opened, but do not last. */
-function breakFindings(facts: ClusterFacts): Finding[] {
-  const failed = failuresOf(facts);
-  return reporting(facts).flatMap((from) =>
-    (from.report.links ?? []).flatMap(({ memberId, failures, failure }): Finding[] => {
-      const to = facts.members.find(({ id }) => id === memberId);
-      if (to === undefined || failures <= BREAKS_MAX || !isRunning(to, facts)) return [];
-      if (failed.some((each) => each.from.id === from.id && each.to.id === to.id)) return [];
-      const what =
-        `The connections from ${nameOf(from)} to ${nameOf(to)} broke ` +
-        `${failures} times within the last minute: ${failure}.`;
-      const uptime = to.report?.uptimeSeconds ?? Infinity;
-      const mayHaveRestarted =
-        uptime < Math.min(BREAKS_SECONDS, (from.report.uptimeSeconds ?? 0) - 1);
-      if (!mayHaveRestarted) return [{ severity: "risk", what, remedy: CHECK_ROUTE }];
-      const remedy = `${nameOf(to)} started ${uptime} s ago. Unless you restarted it, read its log.`;
-      return [{ severity: "note", what, remedy }];
-    }),
-  );
 }
 
 function remedyOf(

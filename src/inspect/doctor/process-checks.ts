@@ -1,10 +1,12 @@
 /** Checks the CPU, the clocks, the file descriptors and the watchers of the members. */
 import { electionMsOf, isImpaired } from "./connectivity.ts";
-import { type ClusterCheck, each } from "./member-check.ts";
+import { type ClusterCheck, each, reporting } from "./member-check.ts";
 import type { MemberReport } from "./member-report.ts";
 
 const CLOCK_MS = 2000;
 const FILES_PART = 0.8;
+/** Descriptors that etcd and cairn keep from their clients. */
+const RESERVED_DESCRIPTORS = 150;
 const WAITING_EVENTS = 10_000;
 const NOTED_DELAY_MS = 50;
 /** A delay of timers is a risk from this fraction of the election timeout. */
@@ -41,28 +43,42 @@ export const cpu: ClusterCheck = each(
 export const clocks: ClusterCheck = each(
   "clocks",
   "Are the clocks synchronized?",
-  ({ clockAheadMs = 0 }, name) => {
-    if (Math.abs(clockAheadMs) < CLOCK_MS) return null;
-    const seconds = Math.round(Math.abs(clockAheadMs) / 1000);
-    const what = `The clock of ${name} is ${seconds} s ${clockAheadMs > 0 ? "ahead of" : "behind"} this machine's.`;
+  ({ clockAheadMs }, name, facts) => {
+    if (clockAheadMs === undefined) return null;
+    const all = reporting(facts)
+      .flatMap(({ report }) => report.clockAheadMs ?? [])
+      .sort((a, b) => a - b);
+    // If the members disagree, their majority is a better reference than the collector's clock.
+    const usesMajority = all.length >= 3 && all.at(-1)! - all[0]! >= CLOCK_MS;
+    const aheadMs = clockAheadMs - (usesMajority ? all[all.length >> 1]! : 0);
+    if (Math.abs(aheadMs) < CLOCK_MS) return null;
+    const what =
+      `The clock of ${name} is ${Math.round(Math.abs(aheadMs) / 1000)} s ` +
+      `${aheadMs > 0 ? "ahead of" : "behind"} ${usesMajority ? "the other members'" : "this machine's"}.`;
     const remedy =
       "Synchronize the clocks with chrony or systemd-timesyncd: timedatectl set-ntp true";
     return { severity: "risk", what, remedy };
   },
 );
 
+export function lacksDescriptors({
+  openFiles = 0,
+  openFilesMax = Infinity,
+}: MemberReport): boolean {
+  return openFiles >= openFilesMax - RESERVED_DESCRIPTORS;
+}
+
 export const files: ClusterCheck = each(
   "files",
   "Are there enough file descriptors for more clients?",
-  (report, name) => {
+  (report, name, _, member) => {
     const { openFiles = 0, openFilesMax = Infinity } = report;
-    if (openFiles < FILES_PART * openFilesMax) return null;
-    const what = `${name} has ${openFiles} of ${openFilesMax} file descriptors in use.`;
-    return {
-      severity: "risk",
-      what,
-      remedy: "Raise LimitNOFILE in its systemd unit, or `ulimit -n`.",
-    };
+    if (openFiles < FILES_PART * openFilesMax && !lacksDescriptors(report)) return null;
+    const what =
+      `${name} has ${openFiles} of ${openFilesMax} file descriptors in use, and rejects ` +
+      `clients beyond ${openFilesMax - RESERVED_DESCRIPTORS} connections.`;
+    const severity = lacksDescriptors(report) && member.problem !== null ? "fault" : "risk";
+    return { severity, what, remedy: "Raise LimitNOFILE in its systemd unit, or `ulimit -n`." };
   },
 );
 

@@ -58,7 +58,12 @@ export const leader: ClusterCheck = each(
     }
     // A leader that is down and a lost quorum have findings of their own.
     if (facts.downIds?.includes(report.leader) || lacksVoters) return null;
-    return isImpaired(member, facts) ? cutOffFinding(name) : null;
+    if (!isImpaired(member, facts)) return null;
+    if (facts.members.length > 1) return cutOffFinding(name);
+    return {
+      ...cutOffFinding(name),
+      remedy: "Search its log for warnings about its disk or its archive.",
+    };
   },
 );
 
@@ -82,7 +87,8 @@ export function snapshotFinding(member: MemberFacts, facts: ClusterFacts): Findi
   const progress =
     totalBytes === 0
       ? ""
-      : ` So far, ${byteSizeText(sentBytes)} of ${byteSizeText(totalBytes)} were sent in ${Math.ceil(seconds)} s.`;
+      : ` So far, at most ${byteSizeText(sentBytes)} of ` +
+        `${byteSizeText(totalBytes)} arrived in ${Math.ceil(seconds)} s.`;
   const retries = failures === 0 ? "" : ` Failed transfers in a row: ${failures}.`;
   const what = `${to} is waiting for a snapshot from ${from}.${progress}${retries}`;
   const advice =

@@ -9,7 +9,7 @@ import { contentsText, DELETE_KEYS, prefixesText, sizesText, stateRemedy } from 
 /** Free space that the write-ahead log needs for a few more segments. The alert CairnDiskAlmostFull uses the same. */
 const LOG_RESERVE_BYTES = 256e6;
 const SMALL_LOG_BYTES = 16e6;
-const FREE_INODES_MIN = 100;
+export const FREE_INODES_MIN = 100;
 const MAKE_ROOM =
   "Enlarge the disk, or remove other files from it. Do not delete the member's own files.";
 const WAITING_FOR_SPACE = /waiting for disk space: (.*)/;
@@ -44,7 +44,13 @@ export function waitingForSpaceFinding(name: string, error: string): Finding | n
   const cause = WAITING_FOR_SPACE.exec(error)?.[1];
   if (cause === undefined) return null;
   const what = `${name} serves no requests, because its disk is full: ${cause}.`;
-  return { severity: "fault", what, remedy: `${MAKE_ROOM} The member then resumes by itself.` };
+  return {
+    severity: "fault",
+    what,
+    remedy:
+      `${MAKE_ROOM} The member then resumes by itself. ` +
+      "If the disk has free space, check its inodes and quotas.",
+  };
 }
 
 /** Returns whether a disk is full, or has less free space than the member should have. */
@@ -74,16 +80,23 @@ function inodeFindings(name: string, { disks = [] }: MemberReport): Finding[] {
 
 function spaceFindings(name: string, report: MemberReport, facts: ClusterFacts): Finding[] {
   const { disks, diskFreeBytes } = report;
-  const full = disks?.find(({ isFull }) => isFull);
-  const disk = full ?? disks?.toSorted((a, b) => (a.freeBytes ?? 0) - (b.freeBytes ?? 0))[0];
-  const subject = subjectOf(disk, name);
-  const { text, remedy } = usageOf(report, disk, facts);
-  if (disks === UNKNOWN ? report.isDiskFull : full) {
+  const full = disks?.filter(({ isFull }) => isFull) ?? (report.isDiskFull ? [UNKNOWN] : []);
+  if (full.length > 0) {
     const isRejected = reporting(facts).every((each) => each.report.isDiskFull);
     const effect = isRejected ? ", so writes that add data are rejected" : "";
-    return [{ severity: "fault", what: `${subject} is almost full${effect}.${text}`, remedy }];
+    return full.map((disk) => {
+      const { text, remedy } = usageOf(report, disk, facts);
+      return {
+        severity: "fault",
+        what: `${subjectOf(disk, name)} is almost full${effect}.${text}`,
+        remedy,
+      };
+    });
   }
   if (diskFreeBytes === UNKNOWN || diskFreeBytes >= neededBytes(report)) return [];
+  const disk = disks?.toSorted((a, b) => (a.freeBytes ?? 0) - (b.freeBytes ?? 0))[0];
+  const subject = subjectOf(disk, name);
+  const { text, remedy } = usageOf(report, disk, facts);
   const what =
     `${subject} has only ${byteSizeText(diskFreeBytes)} left for the member, but should have ` +
     `${byteSizeText(neededBytes(report))} for the log and a second copy of the database.${text}`;
@@ -127,8 +140,12 @@ function usageOf(
   const release = hold && hold.bytes >= largestBytes / 2 && HOLDERS.get(hold.holder)?.[1];
   if (release) return { text, remedy: `${release}, or enlarge the disk.` };
   if (dataBytes < largestBytes) return { text, remedy: MAKE_ROOM };
+  const cleanup =
+    space.historyBytes > space.liveBytes
+      ? "Compact the history (cairn ctl compaction REVISION)"
+      : DELETE_KEYS;
   return {
     text: `${text}${contentsText(report)}${prefixesText(facts)}`,
-    remedy: `${stateRemedy(report) ?? DELETE_KEYS}, enlarge the disk, or remove other files from it.`,
+    remedy: `${stateRemedy(report) ?? cleanup}, enlarge the disk, or remove other files from it.`,
   };
 }

@@ -20,9 +20,12 @@ export function peerProblemsOf({
   if (!(transport instanceof SocketPeerTransport)) return [];
   const { membership } = member.state;
   const peers = transport.statistics();
-  const problems = peers.flatMap(({ member: id, dialError, advertisedUrls }): PeerProblem[] => {
-    if (dialError === null) return [];
-    const error = dialError.slice(0, ERROR_LENGTH_MAX);
+  const problems = peers.flatMap((peer): PeerProblem[] => {
+    const { member: id, isActive, dialError, recentFailures, advertisedUrls } = peer;
+    if (dialError === null && (isActive || recentFailures.count === 0)) return [];
+    // A dial into a firewall fails only after a long timeout.
+    const pending = `the connection was lost, and ${membership.member(id)?.peerUrls.join()} has not responded since`;
+    const error = (dialError ?? pending).slice(0, ERROR_LENGTH_MAX);
     return [{ memberId: hexId(id), error, moved: moveOf(membership, id, advertisedUrls) }];
   });
   // A connection from a peer shows that the registered URL works, whatever the flags say.

@@ -39,7 +39,7 @@ export function readMemberStatus(
     connectedVoters: voters.filter(isConnected).length,
     alarms: [...new Set(alarms)],
     isMemoryFull: api.health.isMemoryFull(),
-    isDiskFull: api.health.fullDisk() !== null,
+    isDiskFull: isAnonymous ? undefined : api.health.fullDisk() !== null,
     isDiskStalled: api.health.stalledDiskMs() > 0,
     awaitsRestore: isAnonymous ? undefined : member.awaitsRestore(),
     management: managementOf({ member, config }) ?? undefined,

@@ -28,15 +28,18 @@ const RECENT_SYNC_SECONDS = 120;
 function linksOf(transport: PeerTransport): Fact<LinkReport[]> {
   if (!(transport instanceof SocketPeerTransport)) return UNKNOWN;
   const known = (ms: number): Fact<number> => (Number.isNaN(ms) ? UNKNOWN : ms);
-  return transport.statistics().map(({ member, isActive, roundTrips, recentFailures }) => ({
-    memberId: member,
-    isConnected: isActive,
-    roundTripMs: known(roundTrips.urgentMs),
-    queuedRoundTripMs: known(roundTrips.bulkMs),
-    fastestRoundTripMs: known(roundTrips.minimumMs),
-    failures: recentFailures.count,
-    failure: recentFailures.reason,
-  }));
+  return transport
+    .statistics()
+    .map(({ member, isActive, advertisedUrls, roundTrips, recentFailures }) => ({
+      memberId: member,
+      isConnected: isActive,
+      hasIncoming: advertisedUrls.length > 0,
+      roundTripMs: known(roundTrips.urgentMs),
+      queuedRoundTripMs: known(roundTrips.bulkMs),
+      fastestRoundTripMs: known(roundTrips.minimumMs),
+      failures: recentFailures.count,
+      failure: recentFailures.reason,
+    }));
 }
 
 /** Returns the worst recent 99th percentile of the sync latency. */

@@ -61,7 +61,9 @@ export class LoadHistory {
   #totals(): Totals {
     const { requestSeconds, walFsyncSeconds } = this.#instruments;
     const requests = new Float64Array(walFsyncSeconds.counts.length);
-    for (const [, { counts }] of requestSeconds) {
+    for (const [[type], { counts }] of requestSeconds) {
+      // A member makes these requests itself when it starts, and they wait for the first election.
+      if (type!.startsWith("Cluster")) continue;
       for (let i = 0; i < requests.length; i++) requests[i]! += counts[i]!;
     }
     return { atMs: this.#clock.monotonicMs(), requests, syncs: walFsyncSeconds.counts.slice() };

@@ -4,7 +4,7 @@ import { statSync } from "node:fs";
 import { type MemberPaths, memberPaths } from "../../../base/member-paths.ts";
 import { rebuildAdvice } from "../../../base/recovery-advice.ts";
 import { shellWord } from "../../../base/shell-word.ts";
-import type { Check, Finding } from "../../../inspect/doctor/index.ts";
+import { type Check, type Finding, FREE_INODES_MIN } from "../../../inspect/doctor/index.ts";
 import { leastFreeBytes } from "../../../io/index.ts";
 import type { MissingWrites } from "../../../server/index.ts";
 import { byteSizeText } from "../../output/index.ts";
@@ -15,6 +15,8 @@ import { type ToolContext, takeStoppedMember } from "../../util/stopped-member.t
 
 export interface DirectoryFacts {
   readonly paths: MemberPaths;
+  /** Infinity if it is unknown. */
+  readonly freeInodes: number;
   readonly mode: number;
   readonly freeBytes: number | undefined;
   readonly hasUnfinishedRepair: boolean;
@@ -48,6 +50,11 @@ export function directoryFacts(
     paths,
     mode: statSync(dataDirectory).mode & 0o777,
     freeBytes: leastFreeBytes(disk, [dataDirectory, paths.snapshotDirectory, paths.walDirectory]),
+    freeInodes: Math.min(
+      ...[snapshotDirectory, paths.walDirectory].map(
+        (each) => disk.space?.read(each).freeInodes ?? Infinity,
+      ),
+    ),
     hasUnfinishedRepair: hasPlan(disk, dataDirectory),
     brokenFiles: names.filter((name) => name.endsWith(".broken")),
   };
@@ -141,16 +148,15 @@ export const DIRECTORY_CHECKS: readonly Check<DirectoryFacts>[] = [
   {
     name: "room",
     question: "Does the disk have enough free space?",
-    look: ({ freeBytes }) =>
-      freeBytes === undefined || freeBytes >= FREE_BYTES
-        ? []
-        : [
-            {
-              severity: "risk",
-              what: `The disk has only ${byteSizeText(freeBytes)} of free space.`,
-              remedy: "Free up space, or stop the member and move the directory to a larger disk.",
-            },
-          ],
+    look: ({ freeBytes = Infinity, freeInodes }) => {
+      if (freeBytes >= FREE_BYTES && freeInodes >= FREE_INODES_MIN) return [];
+      const left =
+        freeInodes < FREE_INODES_MIN
+          ? `${freeInodes} free inodes`
+          : `${byteSizeText(freeBytes)} of free space`;
+      const remedy = "Free up space, or stop the member and move the directory to a larger disk.";
+      return [{ severity: "risk", what: `The disk has only ${left}.`, remedy }];
+    },
   },
   {
     name: "permissions",

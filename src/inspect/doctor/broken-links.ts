@@ -1,0 +1,64 @@
+/** Reports connections between members that can be opened, but do not last. */
+import type { ClusterFacts, MemberFacts } from "./cluster-facts.ts";
+import { isImpaired, isRunning } from "./connectivity.ts";
+import type { Finding } from "./finding.ts";
+import { nameOf, reporting } from "./member-check.ts";
+import type { LinkReport } from "./member-report.ts";
+
+/** Each restart breaks a connection once, so a few breaks are normal while both members work. */
+const BREAKS_MAX = 4;
+/** The time for which members count broken connections. */
+const BREAKS_SECONDS = 60;
+/** Members whose uptimes differ by less than this were started together. */
+const START_SPREAD_SECONDS = 5;
+
+interface BrokenLink {
+  readonly from: MemberFacts;
+  readonly to: MemberFacts;
+  readonly link: LinkReport;
+  /** Whether one of its ends fails requests. */
+  readonly isHarmful: boolean;
+}
+
+export function brokenLinksOf(facts: ClusterFacts): BrokenLink[] {
+  return reporting(facts).flatMap((from) =>
+    (from.report.links ?? []).flatMap((link) => {
+      const to = facts.members.find(({ id }) => id === link.memberId);
+      if (to === undefined || !isRunning(to, facts)) return [];
+      const isSilent = to.problem === null && to.report === null;
+      const isHarmful = isSilent || isImpaired(from, facts) || isImpaired(to, facts);
+      return link.failures > (isHarmful ? 1 : BREAKS_MAX) ? [{ from, to, link, isHarmful }] : [];
+    }),
+  );
+}
+
+/** Returns one finding for all of these links, because they usually have one cause. */
+export function brokenLinkFindings(links: readonly BrokenLink[]): Finding[] {
+  if (links.length === 0) return [];
+  const severity = links.some(({ isHarmful }) => isHarmful) ? "fault" : "risk";
+  const counts = links.map(
+    ({ from, to, link }) =>
+      `from ${nameOf(from)} to ${nameOf(to)} ${link.failures} times (${link.failure})`,
+  );
+  const what = `Within the last minute, the connection broke ${counts.join(", ")}.`;
+  const { from, to } = links[0]!;
+  if (links.every((each) => each.to.id === to.id && hasRestarted(each))) {
+    const restarts = `${nameOf(to)} seems to keep restarting, and last started ${to.report!.uptimeSeconds} s ago.`;
+    const remedy =
+      "Read the end of its log, and check whether a probe or a lack of memory ends it.";
+    return [{ severity, what: `${restarts} ${what}`, remedy }];
+  }
+  const common = [from, to].filter(({ id }) =>
+    links.every((each) => each.from.id === id || each.to.id === id),
+  );
+  const place = common.length === 1 ? `of ${nameOf(common[0]!)}` : "between these members";
+  const suspects = links.some(({ link }) => link.failure.includes("does not respond"))
+    ? "If connections open and then fall silent, large packets may be dropped, so compare the MTU along the path."
+    : "A firewall or a proxy may be resetting connections.";
+  return [{ severity, what, remedy: `Check the network ${place}. ${suspects}` }];
+}
+
+function hasRestarted({ from, to }: BrokenLink): boolean {
+  const limit = Math.min(BREAKS_SECONDS, (from.report?.uptimeSeconds ?? 0) - START_SPREAD_SECONDS);
+  return (to.report?.uptimeSeconds ?? Infinity) < limit;
+}
