@@ -8,7 +8,7 @@ export const clusterDivergences: readonly Divergence[] = [
     section: "running",
     topic: "`/readyz` while the disk hangs",
     etcd: "Does not detect the problem",
-    cairn: "The `disk` check fails after an election timeout",
+    cairn: "The `disk` check [fails](../concepts/quorum.md#slow-disks-and-links)",
   },
   {
     id: "large-grant",

@@ -48,6 +48,27 @@ export const fileDivergences: readonly Divergence[] = [
     cairn: "Query the members that the DNS records list",
   },
   {
+    id: "password-spaces",
+    section: "tools",
+    topic: "A new password with white space",
+    etcd: "Is trimmed, and with `--interactive=false` cut after its first word",
+    cairn: "Is kept whole, with a warning if it begins or ends with white space",
+  },
+  {
+    id: "txn-byte-order-mark",
+    section: "tools",
+    topic: "`txn` input with a byte order mark",
+    etcd: "Fails",
+    cairn: "The mark is skipped",
+  },
+  {
+    id: "size-units",
+    section: "tools",
+    topic: "Sizes in flags",
+    etcd: "Numbers of bytes",
+    cairn: "Can also have a unit, as in `8GiB`",
+  },
+  {
     id: "unknown-comparison",
     section: "tools",
     topic: "`txn` with an unknown comparison",
