@@ -1,6 +1,8 @@
 import { expect, test } from "bun:test";
+import { decodePutRequest, encoded, encodePutRequest } from "../../api/index.ts";
 import { utf8 } from "../../base/bytes.ts";
 import { MemberWorld } from "../testing/member-world.ts";
+import { newTestCall } from "../testing/test-call.ts";
 import { errorOf, send } from "./testing/writes.ts";
 
 const LARGE = "v".repeat(100_000);
@@ -47,6 +49,22 @@ test("the account survives a restart", () => {
   expectUse(world, { liveBytes: 340_000, historyBytes: 900_000 });
   compact(world, world.member.state.store.revision());
   expectUse(world, { liveBytes: 340_000, historyBytes: 0 });
+});
+
+test("most of the space of idempotency records still counts as other state after a restart", () => {
+  const world = new MemberWorld().start();
+  const request = encoded(encodePutRequest, { key: utf8("key") });
+  for (let i = 0; i < 500; i++) {
+    const call = newTestCall({ idempotencyKey: `write ${i}` });
+    world.member.services.kv.put(decodePutRequest(request), call);
+    if (i % 100 === 99) world.run(1000);
+  }
+  compact(world, world.member.state.store.revision() - 1);
+  const { otherBytes } = world.member.parts.account.use();
+  expect(otherBytes).toBeGreaterThan(50_000);
+  world.stop();
+  world.start();
+  expect(world.member.parts.account.use().otherBytes).toBeGreaterThan(otherBytes / 2);
 });
 
 test("deleted keys are history, and leases are not", () => {

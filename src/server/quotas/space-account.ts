@@ -23,6 +23,7 @@ export interface SpaceAccountParts {
   readonly store: Store;
   readonly database: Database;
   readonly leases: { count(): number; deadlineCount(): number };
+  readonly idempotency: { sizeBytes(): number };
   /** Returns the size of the entries that have not been applied yet. */
   readonly unappliedBytes: () => number;
   readonly wal: { readonly sizeBytes: number; readonly segmentBytesMax: number };
@@ -35,6 +36,8 @@ export interface SpaceAccountParts {
 const LEASE_BYTES = 80;
 /** Maximum ratio of the size of pages to the size of the rows that were written to them. */
 const PAGE_RATIO_MAX = 1.25;
+/** Typical ratio for idempotency records, whose random keys leave pages about two thirds full. */
+const RECORD_PAGE_RATIO = 1.5;
 /** Disk space for the last admitted write, for the log between two trims, and for the pages that commits copy. */
 const RESERVE_BYTES = 5 << 20;
 /** Disk space beside the reserve, for small files. */
@@ -58,8 +61,9 @@ export class SpaceAccount {
     this.#parts = parts;
     this.limits = parts.limits;
     this.history = new HistoryLedger(parts.store, () => {
-      const rowBytes = (this.usedBytes() - this.#leaseBytes()) / PAGE_RATIO_MAX;
-      const { store } = parts;
+      const { store, idempotency } = parts;
+      const recordBytes = idempotency.sizeBytes() * RECORD_PAGE_RATIO;
+      const rowBytes = (this.usedBytes() - this.#leaseBytes() - recordBytes) / PAGE_RATIO_MAX;
       const versions = store.indexSize().revisions - store.keyCount();
       return Math.max(versions * ROW_OVERHEAD_BYTES, rowBytes - this.#liveRowBytes());
     });

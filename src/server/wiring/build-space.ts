@@ -51,6 +51,7 @@ export function buildSpace(
     store,
     database,
     leases,
+    idempotency: core.state.idempotency,
     wal,
     free,
     unappliedBytes: () => node.storage.bytesAfter(node.appliedIndex()),

@@ -22,6 +22,9 @@ const HASHES_BYTES = ID_BYTES + REQUEST_HASH_BYTES;
 export const IDEMPOTENCY_BYTES = HASHES_BYTES + 1 + 8;
 
 const PREFIX = utf8("cairnIdempotency");
+const USAGE_KEY_BYTES = PREFIX.length + 8 + USER_HASH_BYTES;
+/** Sorts after the hash of every key. */
+const AFTER_KEY_HASHES = new Uint8Array(KEY_HASH_BYTES + 1).fill(0xff);
 const GENERATION_TICKS = 80;
 /** A record that has so many ticks left outlasts a proposal that is made now. */
 const PROPOSAL_TICKS = 16;
@@ -107,6 +110,19 @@ export class IdempotencyRecords {
 
   isEmpty(): boolean {
     return this.#firstRow() === null;
+  }
+
+  /** Returns the size of the records, apart from those that are being deleted. Reads one row per user and generation. */
+  sizeBytes(): number {
+    const cursor = this.#database.cursor("meta");
+    let bytes = 0;
+    let from = rowKey(0);
+    while (cursor.seek(from) && isAtRow(cursor)) {
+      const usage = cursor.key().slice(0, USAGE_KEY_BYTES);
+      bytes += this.#usedBytes(usage);
+      from = concatBytes([usage, AFTER_KEY_HASHES]);
+    }
+    return bytes;
   }
 
   /** Copies all rows to a database that has none. */
