@@ -13,6 +13,7 @@ function firstStall(change) {
     peerAppliedIndex: (peer) => facts.peers[peer] ?? 0,
     offeredSnapshotIndex: () => facts.snapshot,
     isWaitingForDisk: () => facts.disk,
+    diskToleranceTicks: () => facts.tolerance ?? 0,
     isRestoring: () => facts.restore,
   });
   for (let tick = 1; tick <= 200; tick++) {
@@ -26,6 +27,11 @@ function firstStall(change) {
 test("a hung disk or a pending snapshot stalls a member after three election timeouts", () => {
   expect(firstStall(() => ({}))).toEqual([30, "disk"]);
   expect(firstStall(() => ({ disk: false, snapshot: 9 }))).toEqual([30, "snapshot"]);
+});
+
+test("a slow quorum extends the wait for the disk, but not the wait for a snapshot", () => {
+  expect(firstStall(() => ({ tolerance: 80 }))).toEqual([80, "disk"]);
+  expect(firstStall(() => ({ tolerance: 80, snapshot: 9 }))).toEqual([30, "snapshot"]);
 });
 
 test.each([

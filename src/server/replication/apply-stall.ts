@@ -25,6 +25,8 @@ export interface ApplyStallParts {
   /** A snapshot is pending until its index is applied, even while its transfer fails. */
   readonly offeredSnapshotIndex: () => number;
   readonly isWaitingForDisk: () => boolean;
+  /** See `QuorumPace.toleranceTicks`. */
+  readonly diskToleranceTicks: () => number;
   readonly isRestoring: () => boolean;
 }
 
@@ -55,6 +57,12 @@ export class ApplyStall {
     this.#parts.logger.info("this member is applying entries again, and serves all requests");
   }
 
+  /** Ends a stall before the next tick, because a starting member may report that it is ready before then. */
+  onApplied(): void {
+    if (this.cause !== null && this.#parts.appliedIndex() !== this.#appliedIndex)
+      this.noteProgress();
+  }
+
   tick(): void {
     const { appliedIndex, isRestoring, isWaitingForDisk, electionTimeoutTicks } = this.#parts;
     if (appliedIndex() !== this.#appliedIndex || isRestoring()) {
@@ -68,6 +76,7 @@ export class ApplyStall {
     this.#behindTicks = this.#isQuorumAhead() ? this.#behindTicks + 1 : 0;
     if (this.#blockedTicks < BLOCKED_ELECTIONS * electionTimeoutTicks) return;
     if (this.#behindTicks < BEHIND_ELECTIONS * electionTimeoutTicks) return;
+    if (!awaitsSnapshot && this.#blockedTicks < this.#parts.diskToleranceTicks()) return;
     this.#begin(awaitsSnapshot ? "snapshot" : "disk");
   }
 

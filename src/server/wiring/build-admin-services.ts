@@ -102,8 +102,9 @@ export function buildAdminServices(
       const stalledMs = loop.diskStalledMs();
       // Equally slow members must not all leave their load balancer while they can still serve writes.
       const isBehindQuorum = node.commit() > core.state.storage.wal.syncedIndex();
-      const limitMs = isBehindQuorum ? electionTimeoutMs : requestTimeoutMs(options);
-      return stalledMs < limitMs ? 0 : stalledMs;
+      const toleranceMs = core.quorumPace.toleranceTicks * options.heartbeatIntervalMs;
+      const limitMs = isBehindQuorum ? Math.max(electionTimeoutMs, toleranceMs) : Infinity;
+      return stalledMs < Math.min(limitMs, requestTimeoutMs(options)) ? 0 : stalledMs;
     },
   });
 

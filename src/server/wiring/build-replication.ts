@@ -9,6 +9,7 @@ import { EntryApplier } from "../replication/entry-applier.ts";
 import { LeaderWatch } from "../replication/leader-watch.ts";
 import { LeaseTrust } from "../replication/lease-trust.ts";
 import { LogBacklog } from "../replication/log-backlog.ts";
+import { QuorumPace } from "../replication/quorum-pace.ts";
 import { RaftLoop } from "../replication/raft-loop.ts";
 import { ForwardedCommands } from "../requests/forwarded-commands.ts";
 import { originOf } from "../requests/proposer.ts";
@@ -74,14 +75,23 @@ export function buildReplication(
     freeDiskBytes: () => freeSpace.leastBytes(),
     commit: (done) => committer.commit(done),
   });
+  const electionTimeoutTicks = electionTimeoutMs / options.heartbeatIntervalMs;
+  const quorumPace = new QuorumPace({
+    electionTimeoutTicks,
+    lastIndex: () => node.lastIndex(),
+    commitIndex: () => node.commit(),
+    isAppliedByPeer: (index) =>
+      node.raft.configuration.voters.some((peer) => built.divergence.appliedIndexOf(peer) >= index),
+  });
   const applyStall = new ApplyStall({
     logger,
-    electionTimeoutTicks: electionTimeoutMs / options.heartbeatIntervalMs,
+    electionTimeoutTicks,
     voters: () => node.raft.configuration.voters,
     appliedIndex: () => node.appliedIndex(),
     peerAppliedIndex: (peer) => built.divergence.appliedIndexOf(peer),
     offeredSnapshotIndex: () => built.snapshotReceiver.offeredIndex,
     isWaitingForDisk: () => loop.diskStalledMs() > 0 || !committer.hasRoom() || backlog.isFull,
+    diskToleranceTicks: () => quorumPace.toleranceTicks,
     isRestoring: () => restoreApplier.isWaiting,
   });
   applyStall.onStall(() => reads.failWaiting(errNoLeader));
@@ -117,12 +127,14 @@ export function buildReplication(
       warnOfLateHeartbeat(logger, { memberId: node.memberId, configuration, intervalMs }, gapMs);
     },
     onTick: () => {
-      diskWatch.note(loop.diskStalledMs());
+      diskWatch.note(loop.diskStalledMs(), clock.monotonicMs());
       leaderWatch.note();
+      quorumPace.tick();
       applyStall.tick();
     },
     onApplied: () => {
       memory.note();
+      applyStall.onApplied();
       orphans.onApplied();
       events.applied();
     },
@@ -135,5 +147,15 @@ export function buildReplication(
   });
   parts.add(loop);
 
-  return { applyStall, backlog, diskWatch, applyObserver, times, slowCalls, applier, loop };
+  return {
+    applyStall,
+    quorumPace,
+    backlog,
+    diskWatch,
+    applyObserver,
+    times,
+    slowCalls,
+    applier,
+    loop,
+  };
 }
