@@ -249,6 +249,14 @@ export class RunningMember {
     this.closeClients();
   }
 
+  /** Lets a member that is still starting serve its status and `/livez`, and reject all other requests. */
+  serveOnlyStatus(): void {
+    if (this.isServingClients || this.isStopping) return;
+    this.member.parts.fence.servesOnlyStatus = true;
+    // A failure is reported when the member becomes ready and starts its listeners again.
+    for (const each of this.#listeners.client) Promise.try(() => each.start()).catch(() => {});
+  }
+
   /** Sends all clients to other members, until it is called with false. */
   refuseClients(isRefusing: boolean): void {
     for (const listener of this.#listeners.client) listener.refuseClients(isRefusing);

@@ -103,6 +103,8 @@ export async function serve(start: Start, running: RunningMember): Promise<boole
   await Promise.all(early.map((listener) => listener.start()));
   announceListeners(config, member.memberId, log);
   for (const listener of listeners.client) listener.openEarly(EARLY_OPENING_MS);
+  // A snapshot can take minutes, and a liveness probe must not restart the member in the meantime.
+  member.parts.applyStall.onStall(() => running.serveOnlyStatus());
   await peers.meet?.(member.edge);
   running.archive = archive?.attach(running) ?? null;
   const isReady = await becomeReady(start, running);
@@ -112,6 +114,7 @@ export async function serve(start: Start, running: RunningMember): Promise<boole
   const { client } = running.listeners;
   await Promise.all(client.map((listener) => listener.start()));
   if (!isReady) return true;
+  member.parts.fence.servesOnlyStatus = false;
   running.isServingClients = true;
   stopWhenIdle(running, config["idle-exit"], member.options.clock, log, host.stopped);
   announce(config, client, log);

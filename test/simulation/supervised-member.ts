@@ -174,6 +174,10 @@ export abstract class SupervisedMember {
     return this.isUp && this.#clientPort.isOpen && this.#running!.isServingClients;
   }
 
+  get isListening(): boolean {
+    return this.#clientPort.isOpen;
+  }
+
   get isStopping(): boolean {
     return this.#running?.isStopping === true;
   }

@@ -123,7 +123,7 @@ export class ManagedMember {
 
   /** Lets the member manage the cluster whenever it leads. Resolves once it is a voter, or is stopping. */
   async admit(): Promise<void> {
-    const { edge, node, options, parts } = this.#parts.member;
+    const { edge, node, options } = this.#parts.member;
     if (node.raft.configuration.voters.length === 1) await this.#checkSoleVoter();
     if (!this.#isLeaving) edge.manager!.begin(foundersOf(options).length);
     while (!this.#isVoter() || this.#isLeaving) {
@@ -131,7 +131,6 @@ export class ManagedMember {
       await pause(options.clock, VOTER_POLL_MS);
     }
     this.#isAdmitted = true;
-    parts.fence.servesOnlyStatus = false;
   }
 
   /** Returns why the peers forbid a recovery, or null. Unless this is a preview, they learn of the recovery. */
@@ -315,13 +314,12 @@ export class ManagedMember {
 
   /** A member cannot become ready without a quorum, but the doctor must be able to query it. */
   #reportLostQuorum(): void {
-    const { options, node, parts } = this.#parts.member;
+    const { options, node } = this.#parts.member;
     options.logger.warn(
       "the cluster has no leader; if it has lost its quorum, run: cairn ctl doctor",
     );
     this.#compareWithArchive().catch(this.#outcome.reject);
     if (this.#isAdmitted || node.lastIndex() === 0) return;
-    parts.fence.servesOnlyStatus = true;
     this.#parts.onLostQuorum();
   }
 }

@@ -61,11 +61,7 @@ export class ManagedStart {
       archive,
       isStopping: () => running.isStopping,
       onLeaving: () => running.onLeaving(),
-      onLostQuorum: () => {
-        // A failure is reported when the member becomes ready and starts its listeners again.
-        for (const each of running.listeners.client)
-          Promise.try(() => each.start()).catch(() => {});
-      },
+      onLostQuorum: () => running.serveOnlyStatus(),
     });
     return this.#managed.outcome;
   }
