@@ -7,12 +7,7 @@
  * shortened the lease's remaining time, another one must restore it before a longer time is promised. If that takes
  * long, the response promises only the time in the checkpoint.
  */
-import {
-  EtcdError,
-  encodeLeaseCheckpointRequest,
-  errNotPrimary,
-  GrpcCode,
-} from "../../api/index.ts";
+import { type EtcdError, encodeLeaseCheckpointRequest, errNotPrimary } from "../../api/index.ts";
 import type { Background, Clock } from "../../io/index.ts";
 import { MEMBER_ITSELF } from "../../state/auth/index.ts";
 import { LEASE_TTL_SECONDS_MAX, type Lessor, promisedSeconds } from "../../state/lease/index.ts";
@@ -31,9 +26,6 @@ export const NO_LEASE = 0;
 
 /** Maximum time that renewals wait until their checkpoints are undone. */
 const UNDO_WAIT_MS = 250;
-
-/** etcd sends this message with the code Unknown, which does not tell clients that they can retry. */
-const errUnconfirmed = new EtcdError(GrpcCode.Unavailable, errNotPrimary.message);
 
 /** Seconds for each id in order, or an error, or "not-leading" if the leader must be asked again. */
 export type RenewalResult = number[] | EtcdError | "not-leading";
@@ -147,7 +139,7 @@ export class LeaseRenewer {
     this.#parts.check.confirm((leads) => {
       batch.isFresh = true;
       if (leads === true) this.#attempt(batch, true);
-      else batch.done(leads === false ? "not-leading" : errUnconfirmed);
+      else batch.done(leads === false ? "not-leading" : errNotPrimary);
     });
   }
 

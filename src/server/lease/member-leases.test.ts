@@ -183,7 +183,7 @@ test("a leader that a majority has not confirmed lately asks before it promises 
   requests.send(7n);
   clock.advance(5);
   one.finishReads(errTimeout);
-  expect([stream.error.code, stream.error.message]).toEqual([14, errNotPrimary.message]);
+  expect(stream.error).toBe(errNotPrimary);
 });
 
 test.each([
