@@ -112,7 +112,7 @@ export class IdempotencyRecords {
     return this.#firstRow() === null;
   }
 
-  /** Returns the size of the records, apart from those that are being deleted. Reads one row per user and generation. */
+  /** Returns the size of the records, except those being deleted. Reads one row per user and generation. */
   sizeBytes(): number {
     const cursor = this.#database.cursor("meta");
     let bytes = 0;
