@@ -266,6 +266,8 @@ export class Listener implements SessionServices {
     const certificates = new OpenCertificates(tls, this.clock, certificateCheckMs, {
       drain: (socket) => this.#sessions.get(socket)?.drain(),
       end: (socket, cause) => {
+        // A reload and the periodic check can both find a connection before it has closed.
+        if (socket.destroyed) return;
         this.ended.note(cause, this, { "remote-addr": peerAddressOf(socket) });
         socket.destroy();
       },
