@@ -48,6 +48,9 @@ export class RunMeter {
       throw new RunawayRun(`more than ${events} events until ${nowMs} ms`);
     }
     if (this.events % EVENTS_BETWEEN_LOOKS_AT_MEMORY !== 0) return;
+    if (process.memoryUsage.rss() <= memoryBytes) return;
+    // The garbage of earlier runs in this process must not count.
+    Bun.gc(true);
     if (process.memoryUsage.rss() > memoryBytes) {
       throw new RunawayRun(`more than ${memoryBytes} bytes of memory at ${nowMs} ms`);
     }
