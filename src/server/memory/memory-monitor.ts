@@ -13,7 +13,7 @@ import {
 } from "./garbage-collector.ts";
 import { GroupWatch } from "./group-watch.ts";
 import { MemoryMarks, type Pressure } from "./memory-marks.ts";
-import { divideMemory, type MemoryShares } from "./memory-shares.ts";
+import { divideMemory, FIRST_MARK_DIVISOR, type MemoryShares } from "./memory-shares.ts";
 
 /**
  * Time between two looks at the process's memory. Growth by LOOK_GROWTH_PART of the limit also
@@ -25,7 +25,7 @@ const LOOK_PRESSED_MS = 10;
 /** Delay of the collection after a release, so that the work that follows a compaction is covered, too. */
 const RELEASE_DELAY_MS = 3000;
 /** Divisors of the memory shares, indexed by pressure. */
-const SHARE_DIVISORS = [1, 4, 16, 16] as const;
+const SHARE_DIVISORS = [1, FIRST_MARK_DIVISOR, 16, 16] as const;
 /** Time between two readings of the limit, which the system may change while the process runs. */
 const LIMIT_INTERVAL_MS = 10_000;
 

@@ -39,6 +39,11 @@ const PART = 8;
 /** Even under pressure, a few large writes can wait for a compaction. */
 const REQUEST_BYTES_MIN = 8 * MIB;
 const REQUEST_PART_MAX = 32;
+/**
+ * Divisor of the shares at the first mark. That of requests is only halved there, to what the log accepts, because the
+ * body of an HTTP write counts toward it while the write waits.
+ */
+export const FIRST_MARK_DIVISOR = 4;
 const LOG_BYTES_MAX = 512 * MIB;
 const PAGE_CACHE_PART = 16;
 const WATCH_QUEUE_PART = 1024;
@@ -82,7 +87,7 @@ export function divideMemory(
   return {
     answerBytes: share("answerBytes", PART),
     requestBytes: Math.max(
-      share("requestBytes", PART),
+      share("requestBytes", PART, divisor <= FIRST_MARK_DIVISOR ? Math.min(divisor, 2) : divisor),
       Math.min(REQUEST_BYTES_MIN, limitBytes / REQUEST_PART_MAX),
     ),
     watchQueueBytes: share("watchQueueBytes", WATCH_QUEUE_PART),
