@@ -106,7 +106,7 @@ export class GarbageCollector {
   /** Runs the collection that is due at this memory use, if any, and returns the memory use after it. */
   collectIfDue(bytes: number, own: MemoryMarks, inGroup: MemoryMarks): number {
     this.leftBytes = Math.min(this.leftBytes, bytes);
-    // Other processes may fill the group for good, so only growth justifies a collection for it.
+    // Other processes may fill the group permanently, so only growth justifies a collection for it.
     const helpsGroup =
       bytes >= inGroup.nearBytes &&
       this.isWorthwhile(bytes, GARBAGE_BYTES_MAX, GROUP_PAUSES[inGroup.pressureOf(bytes)]);

@@ -1,7 +1,7 @@
 /**
  * Measures the memory of the whole process, because no sum of parts would count the runtime and its garbage, and
  * shrinks the shares as it gets scarce. Other processes in the control group only shrink the caches, because they may
- * hold their memory for good.
+ * hold their memory permanently.
  */
 import { budget } from "../../base/budget.ts";
 import type { Clock, Logger, ProcessMemory, Timer } from "../../io/index.ts";
