@@ -12,14 +12,7 @@ export interface Edit {
 }
 
 const ROOT = join(import.meta.dir, "../../..");
-const ALWAYS = [
-  "src",
-  "bunfig.toml",
-  "test/support/setup.ts",
-  "test/support/limits.ts",
-  "test/support/no-metadata-services.ts",
-  "package.json",
-];
+const ALWAYS = ["src", "build", "bunfig.toml", "test/support", "package.json"];
 
 export class ChangedSource {
   readonly directory = mkdtempSync(join(tmpdir(), "changed-source-"));
@@ -34,22 +27,24 @@ export class ChangedSource {
 
   /** Runs something with the edits made. Throws where one does not fit the source any more. */
   with<Result>(edits: readonly Edit[], run: () => Result): Result {
-    const before = new Map<string, string>();
-    try {
-      for (const { file, from, to } of edits) {
-        const path = join(this.directory, "src", file);
-        const text = readFileSync(path, "utf8");
-        if (text.split(from).length !== 2) throw new Error(`${file} does not have once: ${from}`);
-        if (!before.has(path)) before.set(path, text);
-        writeFileSync(
-          path,
-          text.replace(from, () => to),
-        );
-      }
-      return run();
-    } finally {
-      for (const [path, text] of before) writeFileSync(path, text);
+    using _ = this.apply(edits);
+    return run();
+  }
+
+  /** Makes the edits. Disposing of the result reverts them. */
+  apply(edits: readonly Edit[]): Disposable {
+    using undo = new DisposableStack();
+    for (const { file, from, to } of edits) {
+      const path = join(this.directory, "src", file);
+      const text = readFileSync(path, "utf8");
+      if (text.split(from).length !== 2) throw new Error(`${file} does not have once: ${from}`);
+      undo.defer(() => writeFileSync(path, text));
+      writeFileSync(
+        path,
+        text.replace(from, () => to),
+      );
     }
+    return undo.move();
   }
 
   remove(): void {
