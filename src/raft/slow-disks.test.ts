@@ -78,6 +78,14 @@ describe("a leader with a slow disk", () => {
     expect(cluster.leaders()).toEqual([2n]);
   });
 
+  test("hands over to a member whose syncs are slower than those of the voters", () => {
+    const { cluster, one, run } = ledCluster([5, 5, 30, 5, 5]);
+    run(1);
+    one.raft.transferLeadership(3n);
+    run(40);
+    expect(cluster.at(3).status).toMatchObject({ role: "leader", term: 2 });
+  });
+
   test("completes a transfer under load", () => {
     const { cluster, one, run, write } = ledCluster([25, 25, 25]);
     run(30, write);
@@ -116,6 +124,12 @@ test.each([
     expect(cluster.leaders().length).toBe(1);
   },
 );
+
+test("slow voters wait only two more election timeouts for a candidate whose disk hangs", () => {
+  const cluster = TestCluster.of(3);
+  withDisks(cluster, [Infinity, 20, 20])(110);
+  expect(cluster.leaders()).toEqual([2n]);
+});
 
 test("a candidate whose disk hangs does not keep the others from electing a leader", () => {
   const cluster = TestCluster.of(3);
