@@ -1,5 +1,6 @@
 // Tests that a request which fails or is cut off by a shutdown leaves nothing behind.
 import { expect, test } from "bun:test";
+import { errTimeout } from "../../api/index.ts";
 import { utf8 } from "../../base/bytes.ts";
 import { secured } from "../../server/testing/auth-world.ts";
 import { MemberWorld } from "../../server/testing/member-world.ts";
@@ -48,4 +49,18 @@ test("a write with a ttl does not read the old value, and still reuses its lease
   const { text } = setup(new MemberWorld({ responseBytesMax: 500 }).start());
   const first = JSON.parse((await text("PUT /kv/big?ttl=10s", {}, "v".repeat(900))).slice(4));
   expect(await text("PUT /kv/big?ttl=10s", {}, "v")).toContain(`"lease":"${first.lease}"`);
+});
+
+test("a renewal keeps a lock even if its member is too far behind to confirm it", async () => {
+  const { world, textNow } = setup();
+  const { id } = JSON.parse((await textNow("POST /locks/j?ttl=10s")).slice(4));
+  const expiryMs = () => world.member.state.lessor.get(BigInt(`0x${id}`)).expiryMs;
+  const beforeMs = expiryMs();
+  world.clock.advance(1000);
+  const lagging = { isReady: () => false, wait: (waiter) => waiter(errTimeout) };
+  Object.assign(world.member.parts.reads, lagging);
+  await textNow(`PUT /locks/other?id=${id}`);
+  expect(expiryMs()).toBe(beforeMs);
+  expect(await textNow(`PUT /locks/j?id=${id}`)).toContain("timed out");
+  expect(expiryMs()).toBeGreaterThan(beforeMs);
 });

@@ -117,6 +117,10 @@ const renewLock = operation({
   answers: { 200: "The lock is held for another `ttl` seconds.", 404: LOST },
   result: z.strictObject({ id: z.string(), ttl: z.int() }),
   async run({ name, query: { id }, client }) {
+    // On a member that lags, the linearizable check can outlast the lease, so the lease is also renewed meanwhile.
+    void checkHeld(client, name, id, true)
+      .then(() => renewLease(client, id))
+      .catch(() => {});
     await checkHeld(client, name, id);
     const { TTL: ttl } = await renewLease(client, id);
     return jsonAnswer({ id: id.toString(16), ttl });
@@ -194,8 +198,13 @@ async function acquire(
   }
 }
 
-async function checkHeld(client: EtcdClient, name: Uint8Array, id: bigint): Promise<void> {
+async function checkHeld(
+  client: EtcdClient,
+  name: Uint8Array,
+  id: bigint,
+  serializable: boolean = false,
+): Promise<void> {
   const key = placeKey(linePrefix(name), id);
-  const { count } = await client.kv.range({ key, count_only: true });
+  const { count } = await client.kv.range({ key, count_only: true, serializable });
   if (count === 0) throw new Refusal(404, "the lock is not held with this id");
 }

@@ -52,7 +52,10 @@ interface Request<Question> {
 const RETRY_MS = 50;
 const REVIEW_INTERVAL_MS = 500;
 const WAITING_MAX = 100_000;
-/** Most requests in flight. Further questions wait for the next one. */
+/**
+ * Number of requests in flight from which only one more is sent per review. Questions must still reach a leader that
+ * responds slowly, because a renewal counts from its arrival. The timeout bounds these further requests.
+ */
 const REQUESTS_MAX = 16;
 
 export class LeaderQuestions<Question extends LeaderQuestion> {
@@ -102,11 +105,11 @@ export class LeaderQuestions<Question extends LeaderQuestion> {
     });
   }
 
-  #flush(): void {
+  #flush(requestsMax: number = REQUESTS_MAX): void {
     const { node, questionsPerRequestMax, serve } = this.#options;
     this.#waiting = this.#waiting.filter((question) => !question.settled);
     while (this.#waiting.length > 0) {
-      const leader = this.#whomToAsk();
+      const leader = this.#whomToAsk(requestsMax);
       if (leader === 0n) return;
       const questions = this.#waiting.splice(0, questionsPerRequestMax);
       if (leader !== node.memberId) {
@@ -123,11 +126,11 @@ export class LeaderQuestions<Question extends LeaderQuestion> {
   /**
    * Returns the member to ask, or 0n for none. This member counts only once it may answer.
    */
-  #whomToAsk(): bigint {
+  #whomToAsk(requestsMax: number): bigint {
     const { node, leadingTerm } = this.#options;
     const leader = node.leader();
     const isOpen =
-      leader === node.memberId ? leadingTerm() !== 0 : this.#requests.size < REQUESTS_MAX;
+      leader === node.memberId ? leadingTerm() !== 0 : this.#requests.size < requestsMax;
     return isOpen && !this.#stopped ? leader : 0n;
   }
 
@@ -191,5 +194,6 @@ export class LeaderQuestions<Question extends LeaderQuestion> {
       this.#reviewTimer = clock.setTimer(REVIEW_INTERVAL_MS, () => this.#review());
     }
     for (const question of overdue) question.fail(this.#timeoutError());
+    if (this.#requests.size >= REQUESTS_MAX) this.#flush(this.#requests.size + 1);
   }
 }

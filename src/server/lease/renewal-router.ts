@@ -10,7 +10,7 @@ import type { Lessor } from "../../state/lease/index.ts";
 import type { NodeView } from "../replication/node-view.ts";
 import type { Reads } from "../replication/reads.ts";
 import type { PeerRequestHandler } from "../requests/peer-requests.ts";
-import { LeaderQuestions } from "./leader-questions.ts";
+import { LeaderQuestions, type LeaderQuestionsOptions } from "./leader-questions.ts";
 import {
   decodeLeaseIds,
   decodeSeconds,
@@ -37,12 +37,16 @@ export interface RenewalRouterParts {
 const RENEWALS_PER_REQUEST_MAX = 1000;
 /** Pause before the leader is asked again about an expired lease that still exists. */
 const ASK_AGAIN_MS = 250;
-/** Time after which a renewal that waits for a revocation no longer delays the others of its stream. */
+/** Time after which a renewal that waits for the log no longer delays the others of its stream. */
 const OVERTAKEN_AFTER_MS = 750;
 
 export class RenewalRouter {
   readonly #parts: RenewalRouterParts;
   readonly #questions: LeaderQuestions<Renewal>;
+  /** The renewal of a deadline waits for a commit, so it shares no request with those of ordinary leases. */
+  readonly #deadlineQuestions: LeaderQuestions<Renewal>;
+  /** Renewals of deadlines that may be holding up their streams. */
+  #committing: Renewal[] = [];
   /** Renewals that wait for the outcome of a revocation, by lease. */
   readonly #revoking = new Map<bigint, Renewal[]>();
   /** Leases among them whose revocation is being applied. */
@@ -51,7 +55,7 @@ export class RenewalRouter {
 
   constructor(parts: RenewalRouterParts) {
     this.#parts = parts;
-    this.#questions = new LeaderQuestions<Renewal>({
+    const options: LeaderQuestionsOptions<Renewal> = {
       ...parts,
       name: LEASE_RENEW,
       questionsPerRequestMax: RENEWALS_PER_REQUEST_MAX,
@@ -59,7 +63,9 @@ export class RenewalRouter {
       serve: (renewals) => this.#serve(renewals),
       encode: (renewals) => encodeLeaseIds(renewals.map(({ id }) => id)),
       take: (renewals, body) => this.#take(renewals, body),
-    });
+    };
+    this.#questions = new LeaderQuestions(options);
+    this.#deadlineQuestions = new LeaderQuestions(options);
     parts.lessor.onRevoke = (id) => {
       if (this.#revoking.has(id)) this.#revoked.push(id);
     };
@@ -67,7 +73,13 @@ export class RenewalRouter {
   }
 
   renew(renewal: Renewal): void {
-    this.#questions.ask(renewal);
+    if (this.#parts.lessor.deadlineOf(renewal.id) === 0) {
+      this.#questions.ask(renewal);
+      return;
+    }
+    this.#deadlineQuestions.ask(renewal);
+    this.#committing.push(renewal);
+    this.#scheduleReview();
   }
 
   readonly handlePeer: PeerRequestHandler = (_from, body, respond) => {
@@ -107,6 +119,7 @@ export class RenewalRouter {
 
   stop(): void {
     this.#questions.stop();
+    this.#deadlineQuestions.stop();
     this.#timer?.cancel();
     this.#timer = null;
     this.#revoking.clear();
@@ -128,7 +141,7 @@ export class RenewalRouter {
     const missing: Renewal[] = [];
     for (const [i, renewal] of renewals.entries()) {
       if (renewal.settled) continue;
-      if (result === "not-leading") this.#questions.ask(renewal);
+      if (result === "not-leading") this.renew(renewal);
       else if (!Array.isArray(result)) renewal.fail(result as EtcdError);
       else if (result[i] !== REVOKING) renewal.succeed(result[i]!);
       else {
@@ -140,13 +153,24 @@ export class RenewalRouter {
   }
 
   #awaitRevocation(renewal: Renewal): void {
-    const { clock } = this.#parts;
-    if (clock.monotonicMs() - renewal.sinceMs >= OVERTAKEN_AFTER_MS) renewal.letOthersPass();
+    this.#overtakeIfLate(renewal);
     const renewals = this.#revoking.get(renewal.id) ?? [];
     renewals.push(renewal);
     this.#revoking.set(renewal.id, renewals);
-    this.#timer ??= clock.setTimer(ASK_AGAIN_MS, () => {
+    this.#scheduleReview();
+  }
+
+  #overtakeIfLate(renewal: Renewal): void {
+    const waitedMs = this.#parts.clock.monotonicMs() - renewal.sinceMs;
+    if (waitedMs >= OVERTAKEN_AFTER_MS) renewal.letOthersPass();
+  }
+
+  #scheduleReview(): void {
+    this.#timer ??= this.#parts.clock.setTimer(ASK_AGAIN_MS, () => {
       this.#timer = null;
+      for (const renewal of this.#committing) this.#overtakeIfLate(renewal);
+      this.#committing = this.#committing.filter((each) => !each.settled && !each.isOvertaken);
+      if (this.#committing.length > 0) this.#scheduleReview();
       this.#askAgain();
     });
   }
@@ -155,6 +179,6 @@ export class RenewalRouter {
   #askAgain(): void {
     const renewals = [...this.#revoking.values()].flat();
     this.#revoking.clear();
-    for (const renewal of renewals) this.#questions.ask(renewal);
+    for (const renewal of renewals) this.renew(renewal);
   }
 }

@@ -1,7 +1,7 @@
 /**
  * Serves one LeaseKeepAlive stream: one answer for each request, in the order of the requests. Many
  * renewals of a stream may be in flight at once, so a follower can send them to the leader in one
- * request. Only a renewal that waits long for the revocation of its lease is overtaken, because
+ * request. Only a renewal that waits long for a revocation or a new deadline is overtaken, because
  * clients renew all their leases on one stream.
  */
 import type {
