@@ -5,8 +5,10 @@ import { runSteps } from "../base/budget.ts";
 import { FaultDisk } from "../io/testing/fault-disk.ts";
 import { SeededRandom } from "../io/testing/seeded-random.ts";
 import { forEachSeed } from "../io/testing/test-seed.ts";
+import { withBudget } from "../io/testing/with-budget.ts";
 import type { Entry } from "../raft/index.ts";
 import { LogReader, WriteAheadLog } from "./index.ts";
+import { entryAt, flipped, TestLog } from "./testing/test-log.ts";
 
 const DIRECTORY = "/member/wal";
 const METADATA = { memberId: 5n, clusterId: 6n };
@@ -76,4 +78,59 @@ test("LogReader has nothing of a log that begins later", () => {
   expect(runSteps(reader.read(50))).toBeNull();
   expect(runSteps(new LogReader(disk, DIRECTORY, 2).read(50))).toBeNull();
   expect(runSteps(new LogReader(disk, DIRECTORY, 30).read(50))?.[0]?.index).toBe(31);
+});
+
+/** Returns all entries in (after, through] as "index:term", and null where the reader gives up. */
+function readBetween({ disk }, after, through) {
+  const reader = new LogReader(disk, DIRECTORY, after);
+  const texts = [];
+  while (reader.after < through && texts.at(-1) !== null) {
+    texts.push(
+      ...(runSteps(reader.read(through))?.map(({ index, term }) => `${index}:${term}`) ?? [null]),
+    );
+  }
+  return texts;
+}
+
+test.each([
+  ["intact", []],
+  ["corrupt", [504]],
+])(
+  "entries are gone once a skipped batch has replaced them, if that batch is %s",
+  (_, positions) => {
+    const world = new TestLog()
+      .write([entryAt(1), entryAt(2)])
+      .write([entryAt(1, 2)])
+      .write([], 1);
+    expect(readBetween(world.edit(flipped(...positions)), 1, 2)).toEqual([null]);
+    expect(readBetween(world.write([entryAt(2, 2)]), 1, 2)).toEqual(["2:2"]);
+  },
+);
+
+test("a received snapshot ends the entries before it, but a mark of the database does not", () => {
+  const world = new TestLog().commit(3);
+  world.log.saveSnapshotMark(3, 1);
+  expect(readBetween(world.write([]), 0, 2)).toEqual(["1:1", "2:1"]);
+  world.write([entryAt(4)]).log.replaceBySnapshot(4, 2);
+  world.write([entryAt(5, 2)], 5);
+  expect([3, 4].map((after) => readBetween(world, after, 5))).toEqual([[null], ["5:2"]]);
+});
+
+test("a reader continues where an idle mark was, and leaves no file open", () => {
+  const world = new TestLog();
+  const reader = new LogReader(world.disk, DIRECTORY, 0);
+  for (const index of [1, 2]) {
+    world.commit(1).log.markSynced();
+    expect(runSteps(reader.read(index))).toEqual([entryAt(index)]);
+  }
+  world.log.close();
+  expect(world.openFiles()).toEqual([]);
+});
+
+test("a reader pauses between segments only if its budget is spent", () => {
+  const world = new TestLog({ segmentBytes: 1032 });
+  for (let index = 1; index <= 5; index++) world.write([entryAt(index)]);
+  const isDone = (units) =>
+    withBudget(units, () => new LogReader(world.disk, DIRECTORY, 0).read(5).next().done);
+  expect([1, 100].map(isDone)).toEqual([false, true]);
 });

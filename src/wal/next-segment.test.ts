@@ -1,8 +1,9 @@
 // A disk without room for the next segment: the log goes on for as long as there is room for itself.
-import { expect, test } from "bun:test";
-import type { DiskError } from "../io/index.ts";
+import { expect, mock, test } from "bun:test";
+import { DiskError } from "../io/index.ts";
 import { FaultDisk } from "../io/testing/fault-disk.ts";
 import { WriteAheadLog } from "./index.ts";
+import { NextSegment } from "./next-segment.ts";
 
 const DIRECTORY = "/member/wal";
 const METADATA = { memberId: 1n, clusterId: 2n };
@@ -147,4 +148,83 @@ test("the next segment is filled with zeros beside small batches, but not beside
   };
   expect(prepared(10_000)).toBe(8_000_000);
   expect(prepared(200_000)).toBeLessThan(2_000_000);
+});
+
+/** Prepares a segment on a disk that only records the calls. All sizes are in KiB. */
+function preparing(segmentKib) {
+  const file = { writeAt: mock(), sync: mock(), close: mock(), preallocate: mock() };
+  const disk = { exists: () => false, open: () => file, remove: mock() };
+  const events = { unprepared: mock(), failed: mock() };
+  const next = new NextSegment(disk, DIRECTORY, segmentKib * 1024, events);
+  let filled = 0;
+  /** Fills the current segment in batches of 16 KiB, and returns the ranges that were zeroed meanwhile. */
+  const fillTo = (kib) => {
+    file.writeAt.mockClear();
+    for (; filled < kib; filled += 16) next.advance((filled + 16) * 1024);
+    return file.writeAt.mock.calls
+      .map(([, , length, at]) => `${at / 1024}+${length / 1024}`)
+      .join();
+  };
+  return {
+    next,
+    file,
+    disk,
+    events,
+    fillTo,
+    endSync: (error = null) => file.sync.mock.lastCall[0](error),
+  };
+}
+
+const noSpace = new DiskError("write", DIRECTORY, "ENOSPC", "full");
+
+test("zeros stay twice as far as the log, in one portion of 256 to 1024 KiB at a time", () => {
+  const { fillTo, endSync } = preparing(2000);
+  const portions = [112, 128, 400, 1200, 1216, 1232, 1248].map((kib) => {
+    const written = fillTo(kib);
+    endSync();
+    return written;
+  });
+  expect(portions).toEqual(["0+256", "", "256+256", "512+320", "832+1024", "1856+144", ""]);
+});
+
+test("after a failure, preparing starts again when a sixteenth of a segment was written", () => {
+  const { file, disk, fillTo, endSync } = preparing(1024);
+  fillTo(16);
+  endSync(noSpace);
+  expect([file.close, disk.remove].map((each) => each.mock.calls.length)).toEqual([1, 1]);
+  expect([64, 80].map(fillTo)).toEqual(["", "0+256"]);
+});
+
+test("a released segment is closed after its sync, whose failure no longer matters", () => {
+  const { next, file, disk, events, fillTo, endSync } = preparing(1024);
+  fillTo(16);
+  next.release();
+  expect(file.close).not.toHaveBeenCalled();
+  endSync(noSpace);
+  expect(
+    [file.close, disk.remove, events.unprepared, events.failed].map(
+      (each) => each.mock.calls.length,
+    ),
+  ).toEqual([1, 1, 0, 0]);
+  expect(fillTo(512)).toBe("");
+});
+
+test("without room, a quarter is tried each time, and only the smallest size may use the reserve", () => {
+  const { next, file, fillTo } = preparing(2048);
+  const allocate = mock();
+  fillTo(16);
+  file.preallocate.mockImplementation(() => {
+    throw noSpace;
+  });
+  // The zeros that were written already count.
+  expect(next.take(allocate).bytes).toBe(256 * 1024);
+  expect([file.preallocate.mock.calls.flat(), allocate.mock.lastCall[1]]).toEqual([
+    [2048 * 1024, 512 * 1024],
+    250_000,
+  ]);
+  expect(() => next.take()).toThrow(noSpace);
+  file.preallocate.mockImplementation(() => {
+    throw new DiskError("write", DIRECTORY, "EIO", "broken");
+  });
+  expect(() => next.take(allocate)).toThrow("broken");
 });

@@ -1,6 +1,9 @@
-import { expect, test } from "bun:test";
+import { expect, mock, test } from "bun:test";
+import { encodeCbor } from "../base/cbor.ts";
+import { crc32c } from "../base/crc32c.ts";
 import type { DiskError } from "../io/index.ts";
 import { FaultDisk, PowerCut } from "../io/testing/fault-disk.ts";
+import { watchOpenFiles } from "../io/testing/open-files.ts";
 import {
   newestSnapshotFile,
   purgeSnapshotFiles,
@@ -122,3 +125,50 @@ test.each(["open", "truncate", "write", "sync", "rename"] as const)(
     expect(save(disk, snapshot(5, 1))).toBeNull();
   },
 );
+
+const FIELDS = [5, 1, 1n, 2n, [1n], []];
+
+/** Returns a file with this payload, and with other values in the given words of its header. */
+function fileOf(payload = encodeCbor(FIELDS), words = {}) {
+  const header = Object.assign(
+    Uint32Array.of(0x314e5343, payload.length, crc32c(payload), 0),
+    words,
+  );
+  return Buffer.concat([new Uint8Array(header.buffer), payload]);
+}
+
+test.each([
+  ["invalid size of 15 bytes", new Uint8Array(15)],
+  ["invalid size of 1048577 bytes", new Uint8Array(2 ** 20 + 1)],
+  ["not a snapshot file", new Uint8Array(16)],
+  ["not a snapshot file", new Uint8Array(2 ** 20)],
+  ["not a snapshot file", fileOf(undefined, { 0: 0x324e5343, 2: 0, 3: 2 })],
+  ["the recorded length differs from the file size", fileOf(undefined, { 1: 3 })],
+  ["unknown flags", fileOf(undefined, { 3: 1 })],
+  ["unknown flags", fileOf(undefined, { 3: 2 })],
+  ["the checksum does not match", fileOf(undefined, { 2: 0 })],
+  ["array of 1 items is truncated", fileOf(Uint8Array.of(0x81))],
+  ...[7, FIELDS.with(4, [1n, "x"]), ...FIELDS.map((_, at) => FIELDS.with(at, "x"))].map((value) => [
+    "unexpected content",
+    fileOf(encodeCbor(value)),
+  ]),
+  ["the content belongs to another snapshot", fileOf(encodeCbor(FIELDS.with(0, 6)))],
+])("a file is set aside with the reason %p", (reason, bytes) => {
+  const disk = newDisk();
+  const file = "0000000000000001-0000000000000005.snap";
+  disk.open(`${DIRECTORY}/${file}`, { create: true }).writeAt(bytes, 0, bytes.length, 0);
+  const openFiles = watchOpenFiles(disk);
+  expect(newest(disk)).toEqual({ snapshot: null, broken: [{ file, reason }] });
+  expect([readSnapshotFiles(disk, DIRECTORY), openFiles()]).toEqual([[], []]);
+});
+
+test("saving closes its file and reports the encoding, and a purge always keeps one file", () => {
+  const disk = newDisk();
+  const [openFiles, encoded] = [watchOpenFiles(disk), mock()];
+  saveSnapshotFile(disk, DIRECTORY, snapshot(4, 1), () => {}, encoded);
+  expect([openFiles(), encoded.mock.calls, purgeSnapshotFiles(disk, DIRECTORY, 0)]).toEqual([
+    [],
+    [[]],
+    [],
+  ]);
+});

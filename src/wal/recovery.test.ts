@@ -1,0 +1,166 @@
+import { expect, mock, spyOn, test } from "bun:test";
+import { ENTRY_MEMBERSHIP } from "../base/entry-kind.ts";
+import { FaultFile } from "../io/testing/fault-file.ts";
+import { membershipEntriesAfter } from "./entries-after.ts";
+import { seemsWithoutMembershipChange } from "./membership-look.ts";
+import { makeLogDurable, newestSnapshotMark, readEntries } from "./recovery.ts";
+import { RESTART_POINT } from "./restart-point.ts";
+import { DIRECTORY, entryAt, flipped, TestLog, withHeader } from "./testing/test-log.ts";
+import { WriteAheadLog } from "./write-ahead-log.ts";
+
+const indexes = ({ entries }) => entries.map(({ index }) => index);
+
+/** Returns the number of reads during `run`. */
+function readsOf(run) {
+  using reads = spyOn(FaultFile.prototype, "readAt");
+  run();
+  return reads.mock.calls.length;
+}
+
+test.each([1032, 4096])(
+  "with segments of %d bytes, a start returns the entries after any index up to the applied one",
+  (segmentBytes) => {
+    const world = new TestLog({ segmentBytes });
+    const entries = Array.from({ length: 8 }, (_, i) => entryAt(i + 1, i + 1));
+    for (const entry of entries)
+      world.write([entry], entry.index % 3 === 1 ? entry.index : undefined);
+    world.log.close();
+    for (let applied = 0; applied <= 8; applied++) {
+      for (let from = 0; from <= applied; from++) {
+        expect(world.recover(applied, from)).toMatchObject({
+          previous: { index: from, term: from },
+          entries: entries.slice(from),
+          hardState: { commit: 7 },
+        });
+      }
+    }
+    expect(world.openFiles()).toEqual([]);
+  },
+);
+
+test("a start goes back over many blocks, but not over a corrupt header or replaced entries", () => {
+  const long = new TestLog({ segmentBytes: 200_000 }).commit(5, 30_000).write([], 5).commit(1);
+  expect(indexes(long.recover(6, 1))).toEqual([2, 3, 4, 5, 6]);
+  for (const change of [flipped(504), withHeader(504, { lastTerm: 7 })]) {
+    const world = new TestLog().commit(4);
+    world.log.close();
+    expect(indexes(world.edit(change).recover(4, 0))).toEqual([3, 4]);
+  }
+  const replaced = new TestLog()
+    .write([1, 2, 3].map((index) => entryAt(index)))
+    .write([entryAt(2)])
+    .commit(2);
+  expect(indexes(replaced.recover(4, 0))).toEqual([3, 4]);
+});
+
+test("a start reads back only as far as the segments exist and have 8 MiB together", () => {
+  const world = new TestLog({ segmentBytes: 1032 }).commit(10);
+  world.log.releaseBefore(4);
+  const firstWith = (segmentBytes) => {
+    using _sizes = spyOn(FaultFile.prototype, "sizeBytes").mockReturnValue(segmentBytes);
+    return world.recover(9, 0).entries[0].index;
+  };
+  expect([1032, 4 << 20, (4 << 20) + 1].map(firstWith)).toEqual([4, 7, 10]);
+});
+
+test("a restart point spares a start and the quick look the headers before it", () => {
+  const world = new TestLog({ segmentBytes: 200_000 }).commit(30, 5000);
+  const { disk, log } = world;
+  const isQuick = (index) => {
+    const start = readsOf(() => readEntries(disk, DIRECTORY, index));
+    const look = readsOf(() =>
+      expect(seemsWithoutMembershipChange(disk, DIRECTORY, index, 30)).toBe(true),
+    );
+    expect(look < 20).toBe(start < 20);
+    return start < 20;
+  };
+  const isQuickAfterMark = (index) => {
+    log.saveSnapshotMark(index, 1);
+    world.write([]);
+    return isQuick(30);
+  };
+  // A batch with a mark is saved once a later mark covers all entries before it.
+  expect([28, 29].map(isQuickAfterMark)).toEqual([false, false]);
+  world.commit(2);
+  expect([isQuickAfterMark(30), isQuick(29)]).toEqual([true, false]);
+  disk.remove(`${DIRECTORY}/${RESTART_POINT}`);
+  log.close();
+  expect(isQuick(32)).toBe(true);
+});
+
+test("the headers of small batches are skipped and revisited with few reads", () => {
+  const world = new TestLog({ segmentBytes: 32_768 }).commit(100);
+  expect(readsOf(() => world.recover(100, 5))).toBeLessThan(20);
+});
+
+test("a restart point that names a replaced batch is ignored", () => {
+  const world = new TestLog().commit(4);
+  world.log.close();
+  world.edit(withHeader(0, { offset: 1600 }), `${DIRECTORY}/${RESTART_POINT}`);
+  expect(indexes(world.recover(3))).toEqual([4]);
+});
+
+test.each([
+  ["a start", 5, ({ options }) => WriteAheadLog.open(options, 0)],
+  ["a tool", 1_100_000, ({ disk }) => makeLogDurable(disk, DIRECTORY)],
+])("%s makes a last batch durable whose sync had failed", (_, bytes, run) => {
+  const world = new TestLog();
+  world.disk.inject({ operation: "sync", effect: { kind: "fail", code: "EIO" } });
+  world.commit(1, bytes).disk.kill();
+  world.disk.refuse = mock(() => null);
+  run(world);
+  expect(world.disk.refuse.mock.calls.slice(-2)).toEqual([
+    ["sync", world.path()],
+    ["sync-directory", DIRECTORY],
+  ]);
+  world.disk.crash(1);
+  expect(world.verify()).toMatchObject({ verdict: "clean", lastIndex: 1 });
+});
+
+test("a start after a clean stop writes nothing", () => {
+  const { disk, log, options } = new TestLog().commit(1);
+  log.close();
+  const { operationCount } = disk;
+  WriteAheadLog.open(options, 0);
+  expect(disk.operationCount).toBe(operationCount);
+});
+
+test("the latest snapshot mark is the first one with the highest index", () => {
+  const world = new TestLog().commit(3);
+  expect(newestSnapshotMark(world.disk, DIRECTORY)).toBeNull();
+  for (const [term, index] of [1, 3, 3, 2].entries()) world.log.saveSnapshotMark(index, term);
+  expect(newestSnapshotMark(world.write([]).disk, DIRECTORY)).toEqual({ index: 3, term: 1 });
+});
+
+test("membership changes are returned only if the log continues from the given entry", () => {
+  const change = entryAt(2, 1, 5, ENTRY_MEMBERSHIP);
+  const world = new TestLog().commit(1).write([change]).commit(1);
+  const after = (index, term) => membershipEntriesAfter(world.disk, DIRECTORY, { index, term });
+  expect([after(1, 1), after(2, 1), after(1, 2), after(7, 3)]).toEqual([[change], [], null, []]);
+  world.log.replaceBySnapshot(9, 1);
+  world.write([]);
+  expect(after(1, 1)).toBeNull();
+});
+
+test.each([
+  ["a corrupt directory", flipped(460)],
+  ["a misplaced batch", withHeader(504, { number: 9 })],
+  ["too many records", withHeader(504, { recordCount: 99 })],
+  ["a truncated batch", (bytes) => bytes.subarray(0, 700)],
+])("the quick look gives up at %s", (_, change) => {
+  const { disk } = new TestLog().commit(2).edit(change);
+  expect(seemsWithoutMembershipChange(disk, DIRECTORY, 0, 0)).toBe(false);
+});
+
+test("the beginning of a new log is durable", () => {
+  const beginning = {
+    entries: [entryAt(1), entryAt(2, 3)],
+    hardState: { term: 3, vote: 0n, commit: 2 },
+  };
+  for (let seed = 0; seed < 5; seed++) {
+    const world = new TestLog({}, beginning);
+    expect([world.log.lastIndex(), world.log.syncedIndex()]).toEqual([2, 2]);
+    world.disk.crash(seed);
+    expect(world.recover()).toMatchObject(beginning);
+  }
+});
