@@ -1,6 +1,8 @@
-import { expect, test } from "bun:test";
+import { describe, expect, test } from "bun:test";
 import fc from "fast-check";
+import { runSteps } from "../base/budget.ts";
 import { runs } from "../io/testing/test-seed.ts";
+import { readFreePages } from "./free-pages.ts";
 import { Freelist } from "./freelist.ts";
 import {
   decodeFreelist,
@@ -8,6 +10,8 @@ import {
   freelistChecksum,
   freelistPageCount,
 } from "./freelist-page.ts";
+import { FLAG_LEAF } from "./page.ts";
+import { bitmapOf, metaOf, PAGE_BYTES, withWords } from "./testing/built-pages.ts";
 
 /** The lowest run of `length` members, by trying every page. */
 function lowestRun(free: Set<number>, length: number): number {
@@ -114,4 +118,85 @@ test("Freelist releases a huge number of pages over several calls", () => {
   } while (freelist.isReleaseBehind);
   expect([freelist.freePages, freelist.pendingPages]).toEqual([100_000, 0]);
   expect(freelist.tailPages(100_002)).toBeLessThan(20_000);
+});
+
+test.each(
+  [
+    ["has the wrong page ID 3", { 0: 3 }],
+    ["is not a freelist page", { 8: FLAG_LEAF }],
+    ["has a length that extends beyond the end of the file", { 12: 198 }],
+    ["is too short for the 127 free page IDs that its header counts", { 10: 127 }],
+    ["is too short for the 126 free page IDs that its header counts", { 10: 0xffff, 16: 126 }],
+    ["is too short for the 201 free page IDs that its header counts", { 10: 201, 12: 1 }],
+    ["lists page 0, which is outside the file", { 10: 126 }],
+    ["lists page 0, which is outside the file", { 10: 200, 12: 1 }],
+    ["lists page 1, which is outside the file", { 16: 1 }],
+    ["lists page 200, which is outside the file", { 24: 200 }],
+    ["contains page 5 twice", { 24: 5 }],
+    ["does not match its checksum", {}, 1],
+  ].map(([problem, words, checksum = null]) => [problem, words, checksum]),
+)("a freelist is corrupt if it %s", (problem, words, checksum) => {
+  const run = withWords(encodeFreelistPage(bitmapOf([5, 199]), 2, 2, PAGE_BYTES), { 12: 0 });
+  const file = { readOrZeros: (length) => withWords(run, words).slice(0, length) };
+  expect(
+    runSteps(readFreePages(file, metaOf({ pageCount: 200, freelistChecksum: checksum }))),
+  ).toBe(problem);
+});
+
+test("a freelist takes no more pages than its IDs and its long count need", () => {
+  expect(
+    [126, 127, 65_534, 65_661, 65_662].map((count) => freelistPageCount(count, PAGE_BYTES)),
+  ).toEqual([1, 2, 512, 513, 514]);
+});
+
+describe.each([1, 3, 511, 512])("a run of %d pages", (length) => {
+  const pend = (freelist, page) => {
+    freelist.drop(page);
+    freelist.settle(7, [page]);
+    return freelist;
+  };
+  test.each([
+    ["a rollback", (freelist, page) => freelist.unallocate(page, 1)],
+    ["a release", (freelist, page) => pend(freelist, page).release(7, () => {})],
+    [
+      "an early release",
+      (freelist, page) =>
+        pend(freelist, page).releaseLatest(
+          7,
+          () => true,
+          () => {},
+        ),
+    ],
+  ])("is found once %s completes it, although an earlier search has passed it", (_, giveBack) => {
+    const freelist = new Freelist();
+    for (let i = 0; i < length; i++) freelist.addFree(2000 + i);
+    for (let i = 0; i < length - 1; i++) freelist.addFree(10 + i);
+    expect(freelist.allocate(length)).toBe(2000);
+    giveBack(freelist, 10 + length - 1);
+    expect([freelist.allocate(length), freelist.freePages, freelist.pendingPages]).toEqual([
+      10, 0, 0,
+    ]);
+  });
+});
+
+test("an early release frees only the unseen pages of the latest transaction", () => {
+  const freelist = new Freelist();
+  for (const page of [4, 5]) freelist.drop(page);
+  freelist.settle(7, [4, 5]);
+  const freed = [];
+  for (const id of [6, 7])
+    freelist.releaseLatest(
+      id,
+      (page) => page === 4,
+      (page) => freed.push(`${page} in ${id}`),
+    );
+  expect([4, 5, 6].map((page) => freelist.has(page))).toEqual([true, true, false]);
+  freelist.release(7, (page) => freed.push(page));
+  expect(freed).toEqual(["4 in 7", 5]);
+});
+
+test("the free tail ends at the first four pages", () => {
+  const freelist = new Freelist();
+  for (let page = 2; page < 9; page++) freelist.addFree(page);
+  expect([freelist.tailPages(9), freelist.tailPages(10)]).toEqual([5, 0]);
 });

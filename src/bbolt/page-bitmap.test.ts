@@ -1,0 +1,38 @@
+import { expect, test } from "bun:test";
+import { SeededRandom } from "../io/testing/seeded-random.ts";
+import { forEachSeed } from "../io/testing/test-seed.ts";
+import { PageBitmap } from "./page-bitmap.ts";
+import { bitmapOf } from "./testing/built-pages.ts";
+
+/** The page IDs around the ends of words, of groups of words, and of the allocated memory. */
+const IDS = [2, 32, 64, 1024, 2048, 4096, 32_768].flatMap((edge) => [
+  edge - 2,
+  edge - 1,
+  edge,
+  edge + 1,
+]);
+
+test("a bitmap behaves like a set", () => {
+  forEachSeed(6, (seed) => {
+    const random = new SeededRandom(seed);
+    const model = new Set();
+    let bitmap = new PageBitmap();
+    for (let step = 0; step < 80; step++) {
+      const id = random.pick(IDS.slice(0, 12 + step / 3));
+      if (random.chance(0.4)) expect(bitmap.remove(id)).toBe(model.delete(id));
+      else {
+        if (random.chance(0.2)) bitmap = bitmap.copy(bitmapOf([id]));
+        else expect(bitmap.add(id)).toBe(!model.has(id));
+        model.add(id);
+      }
+      expect(bitmap.count).toBe(model.size);
+      expect(IDS.map((at) => [bitmap.has(at), bitmap.next(at), bitmap.runLength(at, 3)])).toEqual(
+        IDS.map((at) => [
+          model.has(at),
+          IDS.find((each) => each >= at && model.has(each)) ?? -1,
+          [0, 1, 2].find((n) => !model.has(at + n)) ?? 3,
+        ]),
+      );
+    }
+  });
+});
