@@ -1,4 +1,5 @@
 import { expect, test } from "bun:test";
+import { budget, STEP_UNITS } from "../../base/budget.ts";
 import { Background } from "../../io/index.ts";
 import { SimClock } from "../../io/testing/sim-clock.ts";
 import { ApplyQueue } from "./apply-queue.ts";
@@ -61,4 +62,67 @@ test("entries wait while there is no room for what they write, and nobody looks 
   queue.run();
   clock.advance(100);
   expect(applied).toEqual([1, 3]);
+});
+
+/** Returns a queue of the three entries, and what it reports. */
+function reporting(apply, limit = () => Infinity) {
+  const reports = [];
+  const queue = new ApplyQueue({
+    background: new Background(new SimClock()),
+    apply,
+    limit,
+    onApplied: (index) => reports.push(index),
+    onPaused: () => reports.push("paused"),
+  });
+  for (const page of [[], ENTRIES.slice(0, 2), ENTRIES.slice(2)]) queue.push(page);
+  queue.run();
+  return { queue, reports };
+}
+
+test.each([1, 2, 3])("entries are applied exactly up to a limit of %d", (limit) => {
+  expect(
+    reporting(
+      () => true,
+      () => limit,
+    ).reports,
+  ).toEqual([limit]);
+});
+
+test("a step ends when its budget is spent", () => {
+  const { reports } = reporting(() => {
+    budget.spend(STEP_UNITS + 1);
+    return true;
+  });
+  expect(reports).toEqual([1, 2, 3]);
+});
+
+test("the limit is checked again after an entry that took several steps", () => {
+  let steps = 0;
+  const { reports } = reporting(
+    () => ++steps > 2,
+    () => (steps > 2 ? 1 : 3),
+  );
+  expect(reports).toEqual(["paused", "paused", 1]);
+});
+
+test("the last entry resumes after the limit has interrupted it", () => {
+  let [steps, limit] = [0, 0];
+  const { queue, reports } = reporting(
+    () => ++steps !== 3,
+    () => (steps < 3 ? 3 : limit),
+  );
+  limit = 3;
+  queue.run();
+  expect(reports).toEqual([2, "paused", 3]);
+});
+
+test("a cleared queue continues with the first of the next entries", () => {
+  const { queue, reports } = reporting(
+    () => true,
+    () => 1,
+  );
+  queue.clear();
+  queue.push(ENTRIES);
+  queue.run();
+  expect(reports).toEqual([1, 1]);
 });

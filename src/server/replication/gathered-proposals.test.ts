@@ -65,3 +65,15 @@ test("GatheredProposals forgets what it holds when it is told to", () => {
   while (turn());
   expect(flushed).toEqual([]);
 });
+
+test("each batch waits for at most a quarter of a millisecond, counted from its first proposal", () => {
+  const { clock, flushed, gathered, add, turn } = setup();
+  gathered.noteBatch(8);
+  expect(gathered.isWorthIt()).toBe(true);
+  for (let i = 0; i < 40; i++) {
+    add(1);
+    clock.stand(0.125);
+    turn();
+  }
+  expect(flushed).toEqual(Array(20).fill(2));
+});

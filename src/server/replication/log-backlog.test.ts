@@ -1,5 +1,5 @@
 // The entries that a member holds in memory stay within the log's share of the memory limit.
-import { expect, test } from "bun:test";
+import { describe, expect, mock, test } from "bun:test";
 import { decodeTxnRequest, encoded, encodePutRequest, encodeTxnRequest } from "../../api/index.ts";
 import { utf8 } from "../../base/bytes.ts";
 import { ENTRY_COMMAND } from "../../raft/index.ts";
@@ -81,4 +81,57 @@ test("a start with a long unapplied log holds only a part of it in memory", () =
   for (let i = 1; i <= 100; i++) expect(world.get(`key${i}`)?.length).toBe(VALUE.length);
   expect(world.member.state.store.revision()).toBe(101);
   world.stop();
+});
+
+function newBacklog(freeBytes) {
+  const facts = { bytes: 0, unapplied: 0 };
+  const commits = [];
+  const node = {
+    backlogBytes: () => facts.bytes,
+    appliedIndex: () => 1,
+    raft: { setFull: mock() },
+    storage: { bytesAfter: () => facts.unapplied },
+  };
+  const backlog = new LogBacklog({
+    node,
+    memoryLimitBytes: () => memoryLimitBytes,
+    freeDiskBytes: () => freeBytes,
+    commit: (done) => commits.push(done),
+  });
+  const update = (bytes, unapplied = 0) => {
+    Object.assign(facts, { bytes, unapplied });
+    backlog.update();
+    expect(node.raft.setFull).toHaveBeenLastCalledWith(backlog.isFull);
+    return ["isFull", "isMemoryFull", "awaitsDisk"].filter((name) => backlog[name]);
+  };
+  return { backlog, commits, update };
+}
+
+describe.each([
+  ["the memory", Infinity, backlogBytes, ["isFull", "isMemoryFull"]],
+  ["an eighth of the free disk", 4 * backlogBytes, backlogBytes / 2, ["isFull", "awaitsDisk"]],
+  ["the minimum on a full disk", 0, 256 * 1024, ["isFull", "awaitsDisk"]],
+])("a backlog that is limited by %s", (_, freeBytes, limit, full) => {
+  test("is full above the limit, until it is down to half", () => {
+    const { update } = newBacklog(freeBytes);
+    const sizes = [limit, limit + 1, limit / 2 + 1, limit / 2, limit];
+    expect(sizes.map((bytes) => update(bytes))).toEqual([[], full, full, [], []]);
+  });
+
+  test("starts one commit at a time once a quarter of the limit is applied", () => {
+    const { update, commits } = newBacklog(freeBytes);
+    const commitsAfter = (unapplied) => {
+      update(limit / 4, unapplied);
+      return commits.length;
+    };
+    expect([1, 0, 0].map(commitsAfter)).toEqual([0, 1, 1]);
+    commits[0]();
+    expect(commitsAfter(0)).toBe(2);
+  });
+});
+
+test("an empty backlog is full while the disk holds entries back", () => {
+  const { backlog, update } = newBacklog(Infinity);
+  backlog.disks = { holdsEntries: () => true };
+  expect(update(0)).toEqual(["isFull", "awaitsDisk"]);
 });

@@ -1,8 +1,12 @@
 import { expect, test } from "bun:test";
-import { Background, MemoryDisk } from "../../io/index.ts";
+import { runSteps } from "../../base/budget.ts";
+import { Background, DiskError, MemoryDisk } from "../../io/index.ts";
+import { SeededRandom } from "../../io/testing/seeded-random.ts";
 import { SimClock } from "../../io/testing/sim-clock.ts";
+import { forEachSeed } from "../../io/testing/test-seed.ts";
 import { type Entry, NO_MEMBERS } from "../../raft/index.ts";
 import { WriteAheadLog } from "../../wal/index.ts";
+import { CommittedLog } from "./committed-log.ts";
 import { StoredLog } from "./stored-log.ts";
 
 const DIRECTORY = "/wal";
@@ -68,4 +72,139 @@ test("entries that cannot be read are given up, so that the follower gets a snap
   expect(log.entries(11, 101, 1e6)).toEqual([]);
   clock.advance(10);
   expect([log.firstIndex(), log.termAt(10)]).toEqual([91, -1]);
+});
+
+test("after any series of drops, the log serves exactly the entries that somebody may need", () => {
+  forEachSeed(12, (seed) => {
+    const random = new SeededRandom(seed);
+    const {
+      clock,
+      disk,
+      entries,
+      log: { loading },
+    } = withSlowFollower();
+    const log = new StoredLog(
+      { previous: { index: 0, term: 0 }, unloaded: null, entries },
+      disk,
+      DIRECTORY,
+    );
+    log.loading = loading;
+    log.saveSnapshot({ index: 100, term: 7, configuration: NO_MEMBERS });
+    for (let dropped = 1, gone = 0; dropped < 100; dropped += random.pick([0, 1, 7, 35])) {
+      const [needed, wanted] = [0, 0].map(() => dropped - random.pick([-1, 0, 1, 9, 50]));
+      log.dropFromMemory(dropped, needed, wanted);
+      gone = Math.max(gone, Math.min(needed, wanted, dropped));
+      const kept = Math.max(gone, needed);
+      expect([log.firstIndex(), log.firstLoadedIndex(), log.neededAfter()]).toEqual([
+        gone + 1,
+        dropped + 1,
+        kept < dropped ? kept : Infinity,
+      ]);
+      expect(entries.map(({ index }) => log.termAt(index))).toEqual(
+        entries.map(({ index, term }) => (index < gone ? -1 : term)),
+      );
+      for (const start of [dropped + 1, Math.max(dropped, gone + 1), gone + 1]) {
+        for (let loads = 0; loads < 8 && log.entries(start, start + 1, 1e6).length === 0; loads++)
+          clock.advance(0);
+        expect(log.entries(start, start + 1, 1e6)).toEqual([entries[start - 1]]);
+      }
+    }
+  });
+});
+
+test.each([
+  [90, 11],
+  [89, 41],
+  [50, 41],
+  [49, 91],
+])(
+  "with room for %d unloaded entries, whole groups are given up before entry %d",
+  (count, first) => {
+    const { log } = withSlowFollower();
+    log.dropFromMemory(90, 10, 10, count * log.bytesOf(100));
+    expect(log.firstIndex()).toBe(first);
+  },
+);
+
+test("nothing stays on disk for followers if it cannot be read in the background", () => {
+  const { log } = withSlowFollower();
+  log.loading = null;
+  log.dropFromMemory(95, 10);
+  expect(log.firstIndex()).toBe(96);
+});
+
+test("the eight latest positions are read, and a ninth displaces the oldest", () => {
+  const { clock, log, loads } = withSlowFollower();
+  for (let start = 11; start < 20; start++) log.entries(start, 101, 1);
+  clock.advance(10);
+  expect([loads.count, log.entries(12, 101, 1).length, log.entries(11, 101, 1)]).toEqual([
+    8,
+    1,
+    [],
+  ]);
+});
+
+test.each([
+  [
+    "a snapshot",
+    (log) => log.installSnapshot({ index: 200, term: 9, configuration: NO_MEMBERS }),
+    201,
+    0,
+  ],
+  ["the release of its entry", (log) => log.dropFromMemory(90, 21), 22, 0],
+  ["the release of earlier entries", (log) => log.dropFromMemory(90, 20), 21, 1],
+])(
+  "after %s, a read continues only if its entry is still in the log",
+  (_, change, first, count) => {
+    const { clock, log, loads } = withSlowFollower();
+    log.entries(21, 101, 1);
+    change(log);
+    clock.advance(10);
+    expect([log.firstIndex(), loads.count]).toEqual([first, count]);
+  },
+);
+
+test("unapplied entries on disk are never given up, and are read at once", () => {
+  const {
+    disk,
+    entries,
+    log: { loading },
+  } = withSlowFollower();
+  const unloaded = {
+    termEnds: [
+      { index: 16, term: 1 },
+      { index: 20, term: 2 },
+    ],
+    membershipThrough: 18,
+  };
+  const log = new StoredLog(
+    { previous: { index: 0, term: 0 }, unloaded, entries: entries.slice(20) },
+    disk,
+    DIRECTORY,
+  );
+  log.loading = loading;
+  log.saveSnapshot({ index: 5, term: 1, configuration: NO_MEMBERS });
+  expect([log.entries(5, 9, 1e6), log.entries(6, 9, 1e6)]).toEqual([[], entries.slice(5, 8)]);
+  log.dropFromMemory(5, Infinity);
+  expect([log.firstIndex(), log.membershipThrough()]).toEqual([6, 18]);
+});
+
+test("a read error makes the follower get a snapshot", () => {
+  const { clock, disk, log, loads } = withSlowFollower();
+  disk.open = () => {
+    throw new DiskError("open", DIRECTORY, "EIO", "unreadable");
+  };
+  log.entries(11, 101, 1);
+  clock.advance(10);
+  expect([log.firstIndex(), loads.count]).toEqual([91, 1]);
+});
+
+test("CommittedLog reads from any position up to the commit index, and from memory if it can", () => {
+  const { disk, log, entries } = withSlowFollower();
+  const committed = new CommittedLog({ storage: log, commit: () => 95 }, disk, DIRECTORY);
+  const read = (after, bytesMax = 1e6) => runSteps(committed.read(after, bytesMax));
+  for (const after of [20, 0, 89, 90, 94, 95, 96])
+    expect(read(after)).toEqual(entries.slice(after, 95));
+  for (const name of disk.list(DIRECTORY)) disk.remove(`${DIRECTORY}/${name}`);
+  expect([read(89), read(90, 1)]).toEqual([null, [entries[90]]]);
 });

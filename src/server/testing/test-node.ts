@@ -11,11 +11,12 @@ export const SELF = 7n;
 interface TestNodeOptions extends Partial<RaftNodeOptions["settings"]> {
   readonly voters?: readonly bigint[];
   readonly entries?: readonly Entry[];
+  readonly logger?: RaftNodeOptions["logger"];
 }
 
 export function newTestNode(
   clock: SimClock,
-  { voters = [SELF], entries = [], ...settings }: TestNodeOptions = {},
+  { voters = [SELF], entries = [], logger = silentLogger, ...settings }: TestNodeOptions = {},
 ): RaftNode {
   const configuration: Configuration = { voters, learners: [] };
   const storage = {
@@ -34,7 +35,7 @@ export function newTestNode(
     storage,
     settings: { ...RAFT_DEFAULTS, random: () => 0, ...settings },
     clock,
-    logger: silentLogger,
+    logger,
     disk: new MemoryDisk(),
     walDirectory: "/wal",
   });
