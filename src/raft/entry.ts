@@ -19,10 +19,6 @@ export const NO_DATA = new Uint8Array(0);
 
 export const NO_ENTRIES: readonly Entry[] = [];
 
-export function entryBytes(entry: Entry): number {
-  return entry.data.length + ENTRY_OVERHEAD_BYTES;
-}
-
 export function entriesBytes(entries: readonly Entry[]): number {
   let bytes = entries.length * ENTRY_OVERHEAD_BYTES;
   for (let i = 0; i < entries.length; i++) bytes += entries[i]!.data.length;

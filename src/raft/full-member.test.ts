@@ -1,7 +1,8 @@
 // A member without memory for further entries stops accepting them, and harms nobody.
 import { expect, test } from "bun:test";
 import { TestCluster } from "./testing/test-cluster.ts";
-import { ofKind } from "./testing/test-messages.ts";
+import { entriesOf, TestMember } from "./testing/test-member.ts";
+import { append, ofKind } from "./testing/test-messages.ts";
 
 function withFullFollower() {
   const cluster = TestCluster.of(3, { messageBytesMax: 1, inflightMessagesMax: 4 });
@@ -62,4 +63,58 @@ test("a full leader rejects commands, and returns forwarded ones to its caller",
   cluster.at(2).propose("forwarded");
   cluster.settle();
   expect([leader.status.lastIndex, leader.raft.takeStranded().length]).toEqual([1, 1]);
+});
+
+/** Returns a full follower with two entries of term 1, and a function that sends it appends of `count` entries. */
+function fullFollower() {
+  const member = new TestMember({ id: 1, terms: [1, 1] });
+  member.raft.setFull(true);
+  const responses = () =>
+    member
+      .settle()
+      .map(({ kind, index }) => `${kind.slice(7)} ${index}`)
+      .join();
+  const send = (term, previous, count, commit = 0) => {
+    member.raft.step(
+      append({
+        from: 2,
+        term,
+        previous,
+        commit,
+        entries: entriesOf(Array(count).fill(term), previous[0] + 1),
+      }),
+    );
+    return responses();
+  };
+  return { member, send, responses };
+}
+
+test.each([
+  ["that commit its backlog", [2, 1], 2, "accepted 5"],
+  ["that replace its backlog", [1, 1], 9, "accepted 4"],
+  ["unless its backlog is committed without them", [2, 1], 3, "accepted 2"],
+])("a full follower accepts the entries of a new leader %s", (_, previous, commit, response) => {
+  expect(fullFollower().send(2, previous, 3, commit)).toBe(response);
+});
+
+test("a full follower is silent only about the gap that it has caused in this term", () => {
+  const { member, send } = fullFollower();
+  expect([send(1, [2, 1], 0), send(1, [5, 1], 1)]).toEqual(["accepted 2", "rejected 5"]);
+  expect([send(1, [2, 1], 3), send(1, [5, 1], 1)]).toEqual(["accepted 2", ""]);
+  expect(send(2, [5, 1], 1, 9)).toBe("rejected 5");
+  expect([send(2, [2, 1], 3, 9), send(2, [5, 2], 1, 9)]).toEqual(["accepted 2", ""]);
+  member.raft.setFull(false);
+  expect(send(2, [6, 2], 1, 9)).toBe("rejected 6,rejected 5");
+});
+
+test.each([
+  ["it still lacks them", ({ responses }) => responses(), "rejected 5"],
+  ["they have arrived since", ({ send }) => send(1, [2, 1], 3), "accepted 5"],
+  ["the term has changed", ({ send }) => send(2, [2, 1], 0), "accepted 2"],
+  ["it has no leader", ({ member, responses }) => member.raft.forgetLeader() ?? responses(), ""],
+])("a follower with room requests dropped entries only if that helps: %s", (_, next, expected) => {
+  const world = fullFollower();
+  world.send(1, [2, 1], 3);
+  world.member.raft.setFull(false);
+  expect(next(world)).toBe(expected);
 });

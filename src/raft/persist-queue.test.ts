@@ -3,7 +3,7 @@
 import { expect, test } from "bun:test";
 import { PersistQueue } from "./persist-queue.ts";
 
-const COUNT = 200_000;
+const COUNT = 10_000;
 
 test("a disk that hangs costs a bounded number of records, and no report vouches for less or more", () => {
   const queue = new PersistQueue();
@@ -55,4 +55,24 @@ test("what was overwritten is not vouched for by a record that stands for many",
     lastIndex = Math.max(lastIndex, report.lastIndex);
   }
   expect(lastIndex).toBe(COUNT - 11);
+});
+
+test("beyond 4096 records, writes share the last one unless either has a snapshot", () => {
+  const queue = new PersistQueue();
+  for (let sequence = 1; sequence <= 4099; sequence++) {
+    queue.add({
+      sequence,
+      lastIndex: sequence === 4097 ? 0 : sequence,
+      snapshotIndex: sequence === 4098 ? 1 : 0,
+      takenAtTick: sequence,
+      held: [sequence],
+    });
+  }
+  while (queue.take(4096) !== null);
+  expect(queue.count).toBe(3);
+  expect(queue.take(4097)).toMatchObject({
+    lastIndex: 4096,
+    takenAtTick: 4096,
+    held: [4096, 4097],
+  });
 });

@@ -5,7 +5,7 @@ import { describe, expect, test } from "bun:test";
 import fc from "fast-check";
 import { runs } from "../io/testing/test-seed.ts";
 import { NO_MEMBERS } from "./conf-change.ts";
-import { ENTRY_MEMBERSHIP, ENTRY_OVERHEAD_BYTES } from "./entry.ts";
+import { ENTRY_MEMBERSHIP, ENTRY_OVERHEAD_BYTES, entriesBytes } from "./entry.ts";
 import { MemoryLog } from "./log-storage.ts";
 import { RaftLog } from "./raft-log.ts";
 import { entriesOf } from "./testing/test-member.ts";
@@ -222,4 +222,70 @@ describe("UnstableLog", () => {
     real.snapshotPersisted(12);
     expect(real.snapshot).toBeNull();
   });
+});
+
+/** Returns a log with the stored entries 1 to 4 and the unstable ones 5 and 6. Two may be applied at a time. */
+function halfStored() {
+  const storage = new MemoryLog();
+  storage.append(entriesOf([1, 1, 1, 1]));
+  const bytes = entriesBytes(entriesOf([1]));
+  const log = new RaftLog(storage, 4, 0, {
+    committedPageBytes: bytes,
+    applyingBytesMax: 2 * bytes,
+  });
+  log.appendAfterMatch(entriesOf([2, 2], 5));
+  const take = () => [0, 1, 2].flatMap(() => log.takeCommitted()).map(({ index }) => index);
+  return { storage, log, take };
+}
+
+test.each([
+  ["entries 2..1 of a log that holds 1..4", ({ storage }) => storage.entries(2, 2, 1)],
+  ["entries 2..5 of a log that holds 1..4", ({ storage }) => storage.entries(2, 6, 1)],
+  ["entry 6 does not join a log of 1..4", ({ storage }) => storage.append(entriesOf([1], 6))],
+  ["unstable entries 4..5 of 5+2", ({ log }) => log.unstable.entries(4, 6, 1)],
+  ["unstable entries 5..4 of 5+2", ({ log }) => log.unstable.entries(5, 5, 1)],
+  ["unstable entries 5..7 of 5+2", ({ log }) => log.unstable.entries(5, 8, 1)],
+  ["entry 8 of term 2 after 6 of 2", ({ log }) => log.push({ index: 8, term: 2 })],
+  ["entry 7 of term 1 after 6 of 2", ({ log }) => log.push({ index: 7, term: 1 })],
+  ["entry 8 leaves a hole after 5+2", ({ log }) => log.appendAfterMatch(entriesOf([2], 8))],
+  ["entry 8 of term 2 after 7 of 3", ({ log }) => log.appendAfterMatch(entriesOf([3, 2], 7))],
+  ["persisted 5, but only below 5 was given", ({ log }) => log.persistedTo(5)],
+  [
+    "asked for entry 1, got 2",
+    ({ storage, take }) => {
+      storage.entries = () => entriesOf([1], 2);
+      take();
+    },
+  ],
+])("a broken contract is an assertion: %s", (message, misuse) => {
+  expect(() => misuse(halfStored())).toThrow(message);
+});
+
+test("room for applying returns page by page, and all at once with a snapshot", () => {
+  const { storage, log, take } = halfStored();
+  expect(take()).toEqual([1, 2]);
+  log.appliedTo(1);
+  expect(take()).toEqual([3]);
+  const snapshot = { index: 9, term: 3 };
+  log.restore(snapshot);
+  storage.installSnapshot(snapshot);
+  log.snapshotPersisted(9);
+  log.appendAfterMatch(entriesOf([3, 3, 3, 3], 10));
+  storage.append(log.unstable.takeEntries());
+  log.persistedTo(13);
+  log.commitTo(13);
+  // The snapshot may have changed the members, so its commit index must be durable first.
+  expect(take()).toEqual([]);
+  log.commitPersisted(9);
+  expect([take(), log.unstable.count, log.snapshot()]).toEqual([[10, 11], 0, snapshot]);
+  log.appliedTo(10);
+  expect(take()).toEqual([12]);
+});
+
+test("a membership change no longer delays commits once it is replaced", () => {
+  const { log } = halfStored();
+  log.push({ index: 7, term: 2, kind: ENTRY_MEMBERSHIP });
+  expect(log.mayCommitMembershipAfter(6)).toBe(true);
+  log.appendAfterMatch(entriesOf([2, 3], 6));
+  expect(log.mayCommitMembershipAfter(6)).toBe(false);
 });
