@@ -55,6 +55,7 @@ function member(id: number, changes: Partial<MemberFacts> = {}): MemberFacts {
     name: `m${id}`,
     isLearner: false,
     endpoint: "http://127.0.0.1:2379",
+    clientUrls: [`http://127.0.0.${id}:2379`],
     problem: null,
     report: REPORT,
     ...changes,
@@ -155,6 +156,25 @@ const TROUBLES: [string, Partial<ClusterFacts>, [check: string, what: RegExp, re
       "the member that collects the facts has the wrong clock",
       { members: [0, 6e5, 6e5].map((clockAheadMs, at) => linked(at + 1, {}, { clockAheadMs })) },
       [["clocks", /m1 is 600 s behind the other/, /set-ntp/]],
+    ],
+    [
+      "two clocks differ, and no third one decides",
+      {
+        members: [0, 6e5, undefined].map((clockAheadMs, at) =>
+          linked(at + 1, {}, { clockAheadMs }),
+        ),
+      },
+      [["clocks", /m1 is 600 s behind that of m2, and either may be wrong/, /set-ntp/]],
+    ],
+    [
+      "the doctor's own clock is wrong",
+      { members: [1, 2, 3].map((id) => linked(id, {}, { clockAheadMs: 6e5 })) },
+      [["clocks", /this machine is 600 s behind the members'/, /set-ntp/]],
+    ],
+    [
+      "one member is connected, but sends no report",
+      third({ report: null }),
+      [["members", /m3 is connected, but did not report/, /frozen/]],
     ],
     [
       "a member has no descriptor for the doctor's connection",
@@ -793,6 +813,7 @@ test("members that are connected but report nothing are not taken for healthy", 
   const members = [member(1), member(2, { report: null }), member(3, { report: null })];
   const facts = cluster({ members, hasQuorum: undefined });
   expect(clusterSummary(facts, findingsOf(CLUSTER_CHECKS, facts), null)).toBe(
-    "There is a risk: m2 is connected, but did not report its state, so it was not checked. 1 more risk.",
+    "m1 cannot communicate with a majority of the members: " +
+      "m2 (connected, but no report arrives), m3 (connected, but no report arrives).",
   );
 });

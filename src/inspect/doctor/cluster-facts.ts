@@ -9,6 +9,7 @@ export interface MemberFacts {
   readonly isLearner: boolean;
   /** First client URL; "" if the member was never started. */
   readonly endpoint: string;
+  readonly clientUrls: readonly string[];
   /** Null if it answers; else the reason why it does not. */
   readonly problem: string | null;
   /** Null if neither the member nor one of its peers has provided it. */

@@ -29,8 +29,8 @@ export function runningVoterCount(facts: ClusterFacts): number {
 }
 
 /** Returns whether some member has a connection with this one. A frozen member keeps them for a while. */
-export function isConnectedToAPeer(id: bigint, members: readonly MemberFacts[]): boolean {
-  return members.some(({ report }) =>
+export function isConnectedToAPeer(id: bigint, reports: readonly (MemberReport | null)[]): boolean {
+  return reports.some((report) =>
     report?.links?.some(
       ({ memberId, isConnected, hasIncoming, queuedRoundTripMs = 0 }) =>
         memberId === id && (isConnected ? queuedRoundTripMs < electionMsOf(report) : hasIncoming),

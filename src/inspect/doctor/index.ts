@@ -28,4 +28,4 @@ export { FREE_INODES_MIN, waitingForSpaceFinding } from "./room-checks.ts";
 export { clientCertificateFinding } from "./security-checks.ts";
 export { needsPrefixes } from "./space-checks.ts";
 export { clusterSummary } from "./summary.ts";
-export { certificateRemedy, silenceRemedy } from "./unreachable.ts";
+export { connectionRemedy, silenceRemedy } from "./unreachable.ts";

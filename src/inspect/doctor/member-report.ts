@@ -24,6 +24,8 @@ const link = z.object({
   isConnected: z.boolean(),
   /** Whether the peer has opened a connection in the other direction. */
   hasIncoming: z.boolean(),
+  /** Why a further connection could not be opened, although one is open; null if no such attempt has failed. */
+  probeProblem: fact(z.nullable(z.object(peerProblem.shape))),
   /** Recent round-trip time of heartbeats. */
   roundTripMs: number,
   /** Recent round-trip time behind the log entries that wait to be sent. */
@@ -68,6 +70,8 @@ export const ownReport = z.object({
   leader: JSON_ID,
   /** Whether it knows a leader but cannot use it, for example because only its outgoing connections fail. */
   isCutOff: boolean,
+  /** Whether it has just served a linearizable request, for which it must have applied all committed entries. */
+  isUpToDate: boolean,
   /** Whether it rejects linearizable requests, because it cannot keep up with the others. */
   isBehind: boolean,
   /** Whether it serves no keys because of --await-restore. */
@@ -167,8 +171,6 @@ export type LinkReport = z.output<typeof link>;
 
 /** A member's report, and what the collector has observed of that member. */
 export interface MemberReport extends OwnReport {
-  /** Whether it has just served a linearizable request, for which it must have applied all committed entries. */
-  readonly isUpToDate: Fact<boolean>;
   /** Difference between the member's clock and that of the collector; positive if it is ahead. */
   readonly clockAheadMs: Fact<number>;
 }

@@ -11,6 +11,7 @@ import {
 } from "./connectivity.ts";
 import { hasDiskFault } from "./disk-checks.ts";
 import type { Finding } from "./finding.ts";
+import { unheardMembers } from "./isolation.ts";
 import { type ClusterCheck, nameOf, namesOf, reporting } from "./member-check.ts";
 import { hasDiverged } from "./one-history.ts";
 import { hasPeerFinding } from "./peer-checks.ts";
@@ -18,7 +19,7 @@ import { lacksDescriptors } from "./process-checks.ts";
 import { snapshotFinding } from "./replication-checks.ts";
 import { isWaitingForSpace } from "./room-checks.ts";
 import { emptyMemberFinding, isSelfManaged, survivorOf } from "./self-managed-checks.ts";
-import { certificateRemedy } from "./unreachable.ts";
+import { connectionRemedy } from "./unreachable.ts";
 
 /** Returns whether a member could be a `cairn follow` process. */
 function mayFollow({ isLearner, endpoint }: MemberFacts, { isOfEtcd }: ClusterFacts): boolean {
@@ -33,6 +34,7 @@ function isSilent({ report, isLearner }: MemberFacts, facts: ClusterFacts): bool
 /** Returns whether another check has found why this member does not respond. */
 function isExplained(member: MemberFacts, facts: ClusterFacts): boolean {
   if (isWaitingForSpace(member) || snapshotFinding(member, facts) !== null) return true;
+  if (unheardMembers(facts).includes(member)) return true;
   if (member.report !== null && lacksDescriptors(member.report)) return true;
   // A member that fails requests also fails the login, but its peers have passed on its report.
   if (isImpaired(member, facts) || hasDiskFault(member)) return true;
@@ -42,36 +44,53 @@ function isExplained(member: MemberFacts, facts: ClusterFacts): boolean {
 export const members: ClusterCheck = {
   name: "members",
   question: "Does every member respond?",
-  look: (facts) =>
-    facts.members
+  look: (facts) => [
+    ...sharedUrlFindings(facts),
+    ...facts.members
       .filter((member) => member.problem !== null || isSilent(member, facts))
       .filter((member) => !isExplained(member, facts))
-      .map((member) => {
-        const id = hexId(member.id);
-        if (member.problem === null) {
-          const what = `${nameOf(member)} is connected, but did not report its state, so it was not checked.`;
-          const remedy = "If this persists, check whether the member is frozen or overloaded.";
-          return { severity: "risk", what, remedy };
-        }
-        if (mayFollow(member, facts)) {
-          const what = `Learner ${id} has no name. Either it has never started, or it is a \`cairn follow\` process.`;
-          const remedy = `Keep it if a migration to cairn is in progress. Otherwise run: cairn ctl member remove ${id}`;
-          return { severity: "risk", what, remedy };
-        }
-        if (member.endpoint === "" && isSelfManaged(facts)) {
-          const what = `${nameOf(member)} was added but has not joined yet.`;
-          return { severity: "risk", what, remedy: "Start it if it is not running." };
-        }
-        if (member.endpoint === "") {
-          const what = `Member ${id} was added but has never started.${dialErrorText(member, facts)}`;
-          const remedy =
-            "Start it with --initial-cluster-state=existing. etcd and cairn cannot form a cluster, so " +
-            `check which of them it runs. To remove it instead, run: cairn ctl member remove ${id}`;
-          return { severity: "risk", what, remedy };
-        }
-        return emptyMemberFinding(member, facts) ?? unreachableFinding(member, facts);
-      }),
+      .map((member) => absenceFinding(member, facts)),
+  ],
 };
+
+/** URLs that all members share are deliberate, such as those of a load balancer. */
+function sharedUrlFindings(facts: ClusterFacts): Finding[] {
+  const started = facts.members.filter(({ clientUrls }) => clientUrls.length > 0);
+  return [...Map.groupBy(started, ({ clientUrls }) => clientUrls.join())]
+    .filter(([, group]) => group.length > 1 && group.length < started.length)
+    .map(([urls, group]) => ({
+      severity: "risk",
+      what: `${namesOf(group)} advertise the same client URL, ${urls}, so clients cannot choose between them.`,
+      remedy:
+        "Give each member its own address in --advertise-client-urls, and restart those that you change.",
+    }));
+}
+
+function absenceFinding(member: MemberFacts, facts: ClusterFacts): Finding {
+  const id = hexId(member.id);
+  if (member.problem === null) {
+    const what = `${nameOf(member)} is connected, but did not report its state, so it was not checked.`;
+    const remedy = "If this persists, check whether the member is frozen or overloaded.";
+    return { severity: "risk", what, remedy };
+  }
+  if (mayFollow(member, facts)) {
+    const what = `Learner ${id} has no name. Either it has never started, or it is a \`cairn follow\` process.`;
+    const remedy = `Keep it if a migration to cairn is in progress. Otherwise run: cairn ctl member remove ${id}`;
+    return { severity: "risk", what, remedy };
+  }
+  if (member.endpoint === "" && isSelfManaged(facts)) {
+    const what = `${nameOf(member)} was added but has not joined yet.`;
+    return { severity: "risk", what, remedy: "Start it if it is not running." };
+  }
+  if (member.endpoint === "") {
+    const what = `Member ${id} was added but has never started.${dialErrorText(member, facts)}`;
+    const remedy =
+      "Start it with --initial-cluster-state=existing. etcd and cairn cannot form a cluster, so " +
+      `check which of them it runs. To remove it instead, run: cairn ctl member remove ${id}`;
+    return { severity: "risk", what, remedy };
+  }
+  return emptyMemberFinding(member, facts) ?? unreachableFinding(member, facts);
+}
 
 function dialErrorText(member: MemberFacts, facts: ClusterFacts): string {
   const error = dialErrorOf(member, facts);
@@ -83,8 +102,8 @@ function unreachableFinding(member: MemberFacts, facts: ClusterFacts): Finding {
   const name = nameOf(member);
   const where = `at ${member.endpoint}: ${member.problem}.`;
   const what = `${name} does not respond ${where}${dialErrorText(member, facts)}`;
-  const ofCertificate = certificateRemedy(member.problem ?? "");
-  if (ofCertificate !== null) return { severity: "fault", what, remedy: ofCertificate };
+  const ofConnection = connectionRemedy(member.problem ?? "", member.endpoint);
+  if (ofConnection !== null) return { severity: "fault", what, remedy: ofConnection };
   if (facts.downIds?.includes(member.id)) {
     const byHand =
       survivorOf(facts) === undefined

@@ -32,7 +32,7 @@ export function isBehindCongestion({ id, report }: MemberFacts, facts: ClusterFa
 }
 
 /** Distance delays every round trip alike, whereas a queue delays them beyond the fastest one. */
-function isCongested(link: LinkReport, from: MemberReport, to: MemberReport): boolean {
+export function isCongested(link: LinkReport, from: MemberReport, to: MemberReport): boolean {
   const { queuedRoundTripMs, fastestRoundTripMs } = link;
   if (queuedRoundTripMs === undefined || fastestRoundTripMs === undefined) return false;
   return (

@@ -48,7 +48,15 @@ function sidesOf(facts: ClusterFacts): MemberFacts[][] {
 
 /** The other side's history may have members that this side does not list. */
 function unlisted(id: bigint): MemberFacts {
-  return { id, name: "", isLearner: false, endpoint: "", problem: null, report: null };
+  return {
+    id,
+    name: "",
+    isLearner: false,
+    endpoint: "",
+    clientUrls: [],
+    problem: null,
+    report: null,
+  };
 }
 
 function contentOf(side: readonly MemberFacts[]): string {

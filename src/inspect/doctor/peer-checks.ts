@@ -7,6 +7,8 @@ import type { ClusterFacts, MemberFacts } from "./cluster-facts.ts";
 import { hasJustStarted, isRunning } from "./connectivity.ts";
 import type { Finding } from "./finding.ts";
 import { type ClusterCheck, nameOf, namesOf, reporting } from "./member-check.ts";
+import { isCongested } from "./network-checks.ts";
+import { isStarved } from "./process-checks.ts";
 import { emptyMemberFinding } from "./self-managed-checks.ts";
 
 const CORRECT_URL = "correct its address: cairn ctl member update ID --peer-urls=URL";
@@ -32,6 +34,10 @@ const REMEDIES: readonly (readonly [error: RegExp, remedy: string])[] = [
   ],
   [/incompatible/, "Upgrade the member with the older release. Keep its data."],
   [
+    /does not look like a TLS handshake/,
+    `The member listens without TLS. Use https in its --listen-peer-urls, or ${CORRECT_URL}`,
+  ],
+  [
     /certificate/,
     "Check the peer certificates and the trusted CAs of both sides: cairn cert show FILE. " +
       "Members load corrected files without a restart.",
@@ -53,10 +59,49 @@ export const peers: ClusterCheck = {
     const broken = brokenLinksOf(facts).filter(
       ({ from, to }) => !failures.some((each) => each.from.id === from.id && each.to.id === to.id),
     );
-    const byTarget = Map.groupBy(failures, ({ to }) => to.id);
-    return [...[...byTarget.values()].map(findingOf), ...brokenLinkFindings(broken)];
+    return [
+      ...byTarget(failures).map(findingOf),
+      ...brokenLinkFindings(broken),
+      ...byTarget(probeFailuresOf(facts)).map(probeFindingOf),
+    ];
   },
 };
+
+function byTarget(failures: readonly Failure[]): Failure[][] {
+  return [...Map.groupBy(failures, ({ to }) => to.id).values()];
+}
+
+/** Returns the links that work only as long as their present connections last. */
+function probeFailuresOf(facts: ClusterFacts): Failure[] {
+  const members = reporting(facts);
+  return members.flatMap((from) =>
+    (from.report.links ?? []).flatMap((link): Failure[] => {
+      const { probeProblem: problem, memberId } = link;
+      const to = members.find(({ id }) => id === memberId);
+      if (!problem || to === undefined) return [];
+      const remedy = remedyOf(problem, facts);
+      // An overloaded link or member also makes a probe time out, and has a finding of its own.
+      const isOverloaded =
+        isCongested(link, from.report, to.report) || [from.report, to.report].some(isStarved);
+      return remedy === undefined && isOverloaded
+        ? []
+        : [{ from, to, problem, remedy: remedy ?? CHECK_ROUTE }];
+    }),
+  );
+}
+
+function probeFindingOf(failures: readonly Failure[]): Finding {
+  const { to, problem, remedy } = failures[0]!;
+  const what =
+    `${namesOf(failures.map(({ from }) => from))} cannot open new connections to ${nameOf(to)}: ` +
+    `${causeOf(problem)}. The existing connections work until one side restarts.`;
+  return { severity: "risk", what, remedy };
+}
+
+function causeOf({ moved, error }: PeerProblem): string {
+  if (moved === undefined) return error;
+  return `it advertises ${moved.advertisedUrls.join()}, but is registered with ${moved.registeredUrls.join()}`;
+}
 
 /** Returns whether the check `peers` explains why this member is cut off, so that other checks need not guess. */
 export function hasPeerFinding({ id }: MemberFacts, facts: ClusterFacts): boolean {
@@ -98,19 +143,15 @@ function remedyOf(
   if (moved === undefined) return REMEDIES.find(([pattern]) => pattern.test(error))?.[1];
   const update = `cairn ctl member update ${memberId} --peer-urls=${shellWord(moved.advertisedUrls.join())}`;
   return reporting(facts).some(({ report }) => report.leader !== 0n)
-    ? `If the member has moved, keep its data, and run: ${update}`
+    ? `If the advertised URL is right, keep the member's data, and run: ${update}`
     : `Make the registered URL lead to the member until the cluster has a quorum again. Then run: ${update}`;
 }
 
 /** Describes the failures to reach one member. */
 function findingOf(failures: readonly Failure[]): Finding {
   const { to, problem, remedy } = failures.find((each) => each.problem.moved) ?? failures[0]!;
-  const { moved, error } = problem;
   const others = failures.map(({ from }) => from).filter(({ id }) => id !== to.id);
-  const cause =
-    moved === undefined
-      ? error
-      : `it advertises ${moved.advertisedUrls.join()}, but is registered with ${moved.registeredUrls.join()}`;
+  const cause = causeOf(problem);
   return others.length > 0
     ? {
         severity: "fault",

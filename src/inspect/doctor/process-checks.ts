@@ -1,4 +1,5 @@
 /** Checks the CPU, the clocks, the file descriptors and the watchers of the members. */
+import type { ClusterFacts } from "./cluster-facts.ts";
 import { electionMsOf, isImpaired } from "./connectivity.ts";
 import { type ClusterCheck, each, reporting } from "./member-check.ts";
 import type { MemberReport } from "./member-report.ts";
@@ -40,26 +41,41 @@ export const cpu: ClusterCheck = each(
   },
 );
 
-export const clocks: ClusterCheck = each(
-  "clocks",
-  "Are the clocks synchronized?",
-  ({ clockAheadMs }, name, facts) => {
-    if (clockAheadMs === undefined) return null;
-    const all = reporting(facts)
-      .flatMap(({ report }) => report.clockAheadMs ?? [])
-      .sort((a, b) => a - b);
-    // If the members disagree, their majority is a better reference than the collector's clock.
-    const usesMajority = all.length >= 3 && all.at(-1)! - all[0]! >= CLOCK_MS;
-    const aheadMs = clockAheadMs - (usesMajority ? all[all.length >> 1]! : 0);
-    if (Math.abs(aheadMs) < CLOCK_MS) return null;
-    const what =
-      `The clock of ${name} is ${Math.round(Math.abs(aheadMs) / 1000)} s ` +
-      `${aheadMs > 0 ? "ahead of" : "behind"} ${usesMajority ? "the other members'" : "this machine's"}.`;
-    const remedy =
-      "Synchronize the clocks with chrony or systemd-timesyncd: timedatectl set-ntp true";
-    return { severity: "risk", what, remedy };
-  },
-);
+export const clocks: ClusterCheck = {
+  name: "clocks",
+  question: "Are the clocks synchronized?",
+  look: (facts) =>
+    clockDifferences(facts).map((what) => ({
+      severity: "risk",
+      what,
+      remedy: "Synchronize the clocks with chrony or systemd-timesyncd: timedatectl set-ntp true",
+    })),
+};
+
+/** The collector's clock may be the wrong one, so only a majority can single out a member. */
+function clockDifferences(facts: ClusterFacts): string[] {
+  const all = reporting(facts)
+    .flatMap(({ report: { clockAheadMs: ms }, name }) => (ms === undefined ? [] : [{ name, ms }]))
+    .sort((a, b) => a.ms - b.ms);
+  const median = all[all.length >> 1];
+  if (median === undefined) return [];
+  const offset = (ms: number): string =>
+    `${Math.round(Math.abs(ms) / 1000)} s ${ms > 0 ? "ahead of" : "behind"}`;
+  const outliers = all.filter(({ ms }) => Math.abs(ms - median.ms) >= CLOCK_MS);
+  if (outliers.length > 0) {
+    const reference =
+      2 * outliers.length < all.length
+        ? "the other members'"
+        : `that of ${median.name}, and either may be wrong`;
+    return outliers.map(
+      ({ name, ms }) => `The clock of ${name} is ${offset(ms - median.ms)} ${reference}.`,
+    );
+  }
+  if (Math.abs(median.ms) < CLOCK_MS) return [];
+  return all.length === 1
+    ? [`The clock of ${median.name} is ${offset(median.ms)} this machine's.`]
+    : [`The clock of this machine is ${offset(-median.ms)} the members', which agree.`];
+}
 
 export function lacksDescriptors({
   openFiles = 0,
@@ -71,13 +87,13 @@ export function lacksDescriptors({
 export const files: ClusterCheck = each(
   "files",
   "Are there enough file descriptors for more clients?",
-  (report, name, _, member) => {
+  (report, name) => {
     const { openFiles = 0, openFilesMax = Infinity } = report;
     if (openFiles < FILES_PART * openFilesMax && !lacksDescriptors(report)) return null;
     const what =
       `${name} has ${openFiles} of ${openFilesMax} file descriptors in use, and rejects ` +
       `clients beyond ${openFilesMax - RESERVED_DESCRIPTORS} connections.`;
-    const severity = lacksDescriptors(report) && member.problem !== null ? "fault" : "risk";
+    const severity = lacksDescriptors(report) ? "fault" : "risk";
     return { severity, what, remedy: "Raise LimitNOFILE in its systemd unit, or `ulimit -n`." };
   },
 );

@@ -1,8 +1,10 @@
 /** Checks that enough members run for the cluster to accept writes. */
 import type { Management } from "../../api/answers/index.ts";
 import { rebuildAdvice } from "../../base/recovery-advice.ts";
+import type { ClusterFacts } from "./cluster-facts.ts";
 import { isRunning, quorumSize, runningVoterCount, voters } from "./connectivity.ts";
 import type { Finding } from "./finding.ts";
+import { isolationFindings } from "./isolation.ts";
 import { type ClusterCheck, namesOf, reporting } from "./member-check.ts";
 import { hasPeerFinding } from "./peer-checks.ts";
 import { CHECK_PEER_URLS, hasKnownCause } from "./replication-checks.ts";
@@ -37,76 +39,78 @@ export function noLeaderFinding(subject: string): Finding {
 export const quorum: ClusterCheck = {
   name: "quorum",
   question: "Can the cluster accept writes, even after one more failure?",
-  look: (facts) => {
-    if (facts.hasQuorum === true && reporting(facts).some(({ report }) => report.awaitsRestore)) {
-      const what = "The cluster serves no keys, because it was started with --await-restore.";
+  look: (facts) => [...isolationFindings(facts), ...quorumFindings(facts)],
+};
+
+function quorumFindings(facts: ClusterFacts): Finding[] {
+  if (facts.hasQuorum === true && reporting(facts).some(({ report }) => report.awaitsRestore)) {
+    const what = "The cluster serves no keys, because it was started with --await-restore.";
+    const remedy =
+      "Restore an archive: cairn ctl restore --from ARCHIVE. " +
+      "Or restore a snapshot: cairn ctl restore --snapshot FILE";
+    return [{ severity: "fault", what, remedy }];
+  }
+  const all = voters(facts).length;
+  const alive = runningVoterCount(facts);
+  const needed = quorumSize(facts);
+  const knowsLeader = reporting(facts).some(({ report }) => report.leader !== 0n);
+  if (alive < needed) {
+    if (facts.hasQuorum === true) return [];
+    const full = voters(facts).filter(isWaitingForSpace);
+    if (alive + full.length >= needed) {
+      const what = `The cluster has lost quorum and rejects writes. ${shortfallText(alive, all)}`;
+      return [
+        {
+          severity: "fault",
+          what,
+          remedy: `Free up disk space on ${namesOf(full)}.`,
+          isSymptom: true,
+        },
+      ];
+    }
+    // The status may have come from an isolated member, while another one follows a leader.
+    if (facts.hasQuorum === undefined || knowsLeader) {
+      const what = `The cluster has not confirmed that it accepts writes. ${shortfallText(alive, all)}`;
       const remedy =
-        "Restore an archive: cairn ctl restore --from ARCHIVE. " +
-        "Or restore a snapshot: cairn ctl restore --snapshot FILE";
+        "Run doctor again in a few seconds, both here and on another member's machine. If the other " +
+        "members are permanently lost, follow the manual's procedure for recovering from quorum loss.";
       return [{ severity: "fault", what, remedy }];
     }
-    const all = voters(facts).length;
-    const alive = runningVoterCount(facts);
-    const needed = quorumSize(facts);
-    const knowsLeader = reporting(facts).some(({ report }) => report.leader !== 0n);
-    if (alive < needed) {
-      if (facts.hasQuorum === true) return [];
-      const full = voters(facts).filter(isWaitingForSpace);
-      if (alive + full.length >= needed) {
-        const what = `The cluster has lost quorum and rejects writes. ${shortfallText(alive, all)}`;
-        return [
-          {
-            severity: "fault",
-            what,
-            remedy: `Free up disk space on ${namesOf(full)}.`,
-            isSymptom: true,
-          },
-        ];
-      }
-      // The status may have come from an isolated member, while another one follows a leader.
-      if (facts.hasQuorum === undefined || knowsLeader) {
-        const what = `The cluster has not confirmed that it accepts writes. ${shortfallText(alive, all)}`;
-        const remedy =
-          "Run doctor again in a few seconds, both here and on another member's machine. If the other " +
-          "members are permanently lost, follow the manual's procedure for recovering from quorum loss.";
-        return [{ severity: "fault", what, remedy }];
-      }
-      const fixable = voters(facts).filter(
-        (each) => !isRunning(each, facts) && hasPeerFinding(each, facts),
-      );
-      if (alive + fixable.length >= needed) {
-        const what = `The cluster has lost quorum and rejects writes. ${shortfallText(alive, all)}`;
-        return [
-          {
-            severity: "fault",
-            what,
-            remedy: `Fix the connections to ${namesOf(fixable)}.`,
-            isSymptom: true,
-          },
-        ];
-      }
-      return [lostQuorumFinding(alive, all, survivorOf(facts))];
+    const fixable = voters(facts).filter(
+      (each) => !isRunning(each, facts) && hasPeerFinding(each, facts),
+    );
+    if (alive + fixable.length >= needed) {
+      const what = `The cluster has lost quorum and rejects writes. ${shortfallText(alive, all)}`;
+      return [
+        {
+          severity: "fault",
+          what,
+          remedy: `Fix the connections to ${namesOf(fixable)}.`,
+          isSymptom: true,
+        },
+      ];
     }
-    if (facts.hasQuorum === false && !knowsLeader) {
-      const leaderless = reporting(facts).filter(({ isLearner }) => !isLearner).length;
-      const finding = noLeaderFinding(
-        leaderless >= needed ? "The cluster" : "The member that responded",
-      );
-      if (!reporting(facts).some((member) => hasKnownCause(member, facts))) return [finding];
-      return [{ ...finding, remedy: "Fix the other problems first.", isSymptom: true }];
-    }
-    if (alive > needed || all < 3) return [];
-    const condition = facts.downIds === undefined ? "if the rest are down, " : "";
-    const what =
-      `${alive} of ${all} voting members respond: ${condition}one more ` +
-      "failure will cause quorum loss and stop all writes.";
-    return [
-      {
-        severity: "risk",
-        what,
-        remedy: "Bring the missing members back before you stop or restart any other member.",
-        isSymptom: true,
-      },
-    ];
-  },
-};
+    return [lostQuorumFinding(alive, all, survivorOf(facts))];
+  }
+  if (facts.hasQuorum === false && !knowsLeader) {
+    const leaderless = reporting(facts).filter(({ isLearner }) => !isLearner).length;
+    const finding = noLeaderFinding(
+      leaderless >= needed ? "The cluster" : "The member that responded",
+    );
+    if (!reporting(facts).some((member) => hasKnownCause(member, facts))) return [finding];
+    return [{ ...finding, remedy: "Fix the other problems first.", isSymptom: true }];
+  }
+  if (alive > needed || all < 3) return [];
+  const condition = facts.downIds === undefined ? "if the rest are down, " : "";
+  const what =
+    `${alive} of ${all} voting members respond: ${condition}one more ` +
+    "failure will cause quorum loss and stop all writes.";
+  return [
+    {
+      severity: "risk",
+      what,
+      remedy: "Bring the missing members back before you stop or restart any other member.",
+      isSymptom: true,
+    },
+  ];
+}

@@ -4,6 +4,7 @@ import type { ClusterFacts, MemberFacts } from "./cluster-facts.ts";
 import { hasJustStarted, isImpaired, quorumSize, runningVoterCount } from "./connectivity.ts";
 import { hasDiskFault } from "./disk-checks.ts";
 import type { Finding } from "./finding.ts";
+import { unheardMembers } from "./isolation.ts";
 import { type ClusterCheck, each, nameOf, reporting } from "./member-check.ts";
 import { isBehindCongestion } from "./network-checks.ts";
 import { hasDiverged } from "./one-history.ts";
@@ -28,6 +29,7 @@ export function hasKnownCause(member: MemberFacts, facts: ClusterFacts): boolean
   const waitsForDisks = facts.members.some(hasDiskFault) && intactVoters.length < quorumSize(facts);
   return (
     hasPeerFinding(member, facts) ||
+    unheardMembers(facts).length > 0 ||
     hasDiverged(member, facts) ||
     hasDiskFault(member) ||
     member.report?.disks?.some(({ isFull }) => isFull) ||

@@ -62,6 +62,22 @@ export const alarms: ClusterCheck = {
         const remedy = "The database is below its quota again, so run: cairn ctl alarm disarm";
         return { severity: "fault", what, remedy };
       }
+      const { quotaBytes = 0, inUseBytes = 0 } = member?.report ?? {};
+      const largest = Math.max(...reporting(facts).map(({ report }) => report.quotaBytes ?? 0));
+      if (
+        alarm === AlarmType.NOSPACE &&
+        !facts.isOfEtcd &&
+        quotaBytes > 0 &&
+        Math.max(quotaBytes, inUseBytes) < SPACE_PART * largest
+      ) {
+        const what =
+          `The cluster rejects writes, because ${name} has exceeded its space quota, which is ` +
+          `only ${byteSizeText(quotaBytes)}, while that of another member is ${byteSizeText(largest)}.`;
+        const remedy =
+          `Give all members the same quota: cairn ctl config set quota-backend-bytes ${largest}. ` +
+          "Then run: cairn ctl alarm disarm";
+        return { severity: "fault", what, remedy };
+      }
       if (alarm === AlarmType.NOSPACE) {
         const what = `The cluster rejects writes, because ${name} has exceeded its space quota.`;
         const cleanup = member?.report ? stateRemedy(member.report) : null;

@@ -1,7 +1,12 @@
 import { expect, test } from "bun:test";
-import { certificateRemedy } from "./unreachable.ts";
+import { connectionRemedy } from "./unreachable.ts";
 
 test("a certificate that lacks the endpoint's address gets its own advice", () => {
-  expect(certificateRemedy("x509: certificate is valid for a, not b")).toContain("--host");
-  expect(certificateRemedy("connection refused")).toBeNull();
+  expect(connectionRemedy("x509: certificate is valid for a, not b")).toContain("--host");
+  expect(connectionRemedy("connection refused")).toBeNull();
+});
+
+test("certificates are not suspected on a connection without TLS", () => {
+  expect(connectionRemedy("connection reset by peer", "http://a:2379")).not.toContain("cert");
+  expect(connectionRemedy("connection reset by peer", "https://a:2379")).toContain("cert show");
 });

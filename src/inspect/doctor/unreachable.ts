@@ -1,5 +1,5 @@
-/** Returns how to solve a problem of certificates that keeps a member from answering; null for other problems. */
-export function certificateRemedy(problem: string): string | null {
+/** Returns advice for a connection that was rejected by either side, or null for other problems. */
+export function connectionRemedy(problem: string, endpoint: string): string | null {
   if (problem.includes("certificate has expired")) {
     return (
       "On the machine that has ca.key, run: cairn cert renew FILE --dir CA_DIR. Then " +
@@ -13,11 +13,13 @@ export function certificateRemedy(problem: string): string | null {
       "Copy both files over the member's --cert-file and --key-file"
     );
   }
-  // A member closes the connection of a client whose certificate it does not accept.
-  return /reset by peer|EOF/.test(problem)
-    ? "Check the member's log to see why it closed the connection. To check " +
-        "your client certificate, run: cairn cert show FILE"
-    : null;
+  if (!/reset by peer|EOF/.test(problem)) return null;
+  const causes =
+    "Check the member's log to see why it closed the connection, or ask another member. " +
+    "It may have reached its limit of connections";
+  return endpoint.startsWith("http://")
+    ? `${causes}, or expect https.`
+    : `${causes}, or reject your client certificate. To check that, run: cairn cert show FILE`;
 }
 
 /** Returns advice for a member that may have restarted without a quorum; null unless a problem is a timeout. */
@@ -25,6 +27,7 @@ export function silenceRemedy(problems: readonly string[]): string | null {
   if (!problems.some((problem) => /deadline exceeded|timeout|timed out/.test(problem))) return null;
   return (
     "Unless it is self-managed, a restarted member responds only once its cluster has a " +
-    "quorum. If the member's log says that it has no leader, start the other members"
+    "quorum. If the member's log says that it has no leader, start the other members. If they are running, " +
+    "pass one of them in --endpoints to see why they cannot reach this one"
   );
 }

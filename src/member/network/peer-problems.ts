@@ -1,7 +1,7 @@
 /** Reports why members cannot be reached at the peer URLs with which they are registered. */
 import type { PeerProblem } from "../../api/answers/index.ts";
 import type { Logger } from "../../io/index.ts";
-import { SocketPeerTransport } from "../../peer/index.ts";
+import { type PeerStatistics, SocketPeerTransport } from "../../peer/index.ts";
 import { hexId, type Membership } from "../../state/cluster/index.ts";
 import type { Config } from "../settings/flag-table.ts";
 import { isLocal } from "./console-of.ts";
@@ -21,18 +21,26 @@ export function peerProblemsOf({
   const { membership } = member.state;
   const peers = transport.statistics();
   const problems = peers.flatMap((peer): PeerProblem[] => {
-    const { member: id, isActive, dialError, recentFailures, advertisedUrls } = peer;
+    const { member: id, isActive, dialError, recentFailures } = peer;
     if (dialError === null && (isActive || recentFailures.count === 0)) return [];
     // A dial into a firewall fails only after a long timeout.
     const pending = `the connection was lost, and ${membership.member(id)?.peerUrls.join()} has not responded since`;
-    const error = (dialError ?? pending).slice(0, ERROR_LENGTH_MAX);
-    return [{ memberId: hexId(id), error, moved: moveOf(membership, id, advertisedUrls) }];
+    return [peerProblemOf(membership, peer, dialError ?? pending)];
   });
   // A connection from a peer shows that the registered URL works, whatever the flags say.
   const isReached = peers.some(({ advertisedUrls }) => advertisedUrls.length > 0);
   const moved = isReached ? undefined : ownMove(membership, member.memberId, config);
   if (moved !== undefined) problems.push({ memberId: hexId(member.memberId), error: "", moved });
   return problems;
+}
+
+export function peerProblemOf(
+  membership: Membership,
+  { member, advertisedUrls }: PeerStatistics,
+  error: string,
+): PeerProblem {
+  const moved = moveOf(membership, member, advertisedUrls);
+  return { memberId: hexId(member), error: error.slice(0, ERROR_LENGTH_MAX), moved };
 }
 
 /** The URL is not updated automatically, because a copy of the data directory could then take the member's place. */

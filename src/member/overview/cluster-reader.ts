@@ -21,7 +21,7 @@ export class ClusterReader {
     this.#parts = parts;
     const { member, clock } = parts;
     member.answerPeers(STATE_QUESTION, async (_from, _body, respond) =>
-      respond((await this.#load()).answer()),
+      respond(await (await this.#load()).answer()),
     );
     member.state.node.onLeadership(({ isLeading }) => {
       if (!isLeading) this.#ledSinceMs = Number.NaN;

@@ -1,6 +1,6 @@
 /**
  * Asks all members for their state. Members that are not connected are not asked, and it does not
- * wait for one that did not answer the last time. So a dead member delays nothing.
+ * wait for one that has just failed to answer. So a dead member delays nothing.
  */
 
 import type { ClusterOverview } from "../../api/answers/index.ts";
@@ -21,9 +21,12 @@ import type { EdgeParts } from "../network/edge-parts.ts";
 import { decodeAnswer, encodeAnswer, type MemberAnswer } from "./member-answer.ts";
 import { overviewOf, type SeenMember } from "./overview-of.ts";
 import { ownAnswer } from "./own-answer.ts";
+import { SELF_TEST_WAIT_MS, SelfTest } from "./self-test.ts";
 
-/** A peer has one election timeout to respond, but no more than this, so that the caller does not time out. */
-const ANSWER_MS_MAX = 5000;
+/** After its self-test, a peer has one election timeout to respond, but the caller must not time out. */
+const ANSWER_MS_MAX = 4500;
+/** Time for which a member that did not answer is not waited for. */
+const SILENT_MS = 10_000;
 /** Time for which the members' answers are used again. */
 const KEPT_MS = 1000;
 
@@ -33,8 +36,9 @@ export class ClusterView {
   readonly #question: string;
   /** Null while this member does not lead. */
   readonly #ledSeconds: () => number | null;
-  /** Members that did not answer the last time. */
-  readonly #silent = new Set<bigint>();
+  readonly #selfTest: SelfTest;
+  /** The members that did not answer the last time, and until when they are not waited for. */
+  readonly #silentUntilMs = new Map<bigint, number>();
   #seen: Promise<readonly SeenMember[]> = Promise.resolve([]);
   #seenMs = Number.NEGATIVE_INFINITY;
 
@@ -42,11 +46,12 @@ export class ClusterView {
     this.#parts = parts;
     this.#question = question;
     this.#ledSeconds = ledSeconds;
+    this.#selfTest = new SelfTest(parts);
   }
 
   /** Answers a question of another member. */
-  answer(): PeerAnswer {
-    return { status: 0, body: encodeAnswer(this.#ownAnswer()) };
+  async answer(): Promise<PeerAnswer> {
+    return { status: 0, body: encodeAnswer(await this.#ownAnswer()) };
   }
 
   /**
@@ -83,13 +88,14 @@ export class ClusterView {
   async reports(includesPeers: boolean): Promise<unknown> {
     const members = includesPeers
       ? await this.#look()
-      : [{ id: this.#parts.member.memberId, answer: this.#ownAnswer() }];
+      : [{ id: this.#parts.member.memberId, answer: await this.#ownAnswer() }];
     const reports = members.map(({ id, answer }) => [hexId(id), answer?.report]);
     return JSON.parse(jsonText(Object.fromEntries(reports)));
   }
 
-  #ownAnswer(): MemberAnswer {
-    return ownAnswer(this.#parts, this.#ledSeconds());
+  async #ownAnswer(): Promise<MemberAnswer> {
+    await this.#selfTest.run();
+    return ownAnswer(this.#parts, this.#ledSeconds(), this.#selfTest.isUpToDate);
   }
 
   /** Returns the largest prefixes, but only to callers that may see /debug/top. */
@@ -118,9 +124,9 @@ export class ClusterView {
   async #lookAt(each: Member): Promise<SeenMember> {
     const { member, transport, clock, config } = this.#parts;
     const isItself = each.id === member.memberId;
-    const isReachable = isItself || !Number.isNaN(transport.activeSinceMs(each.id));
     const askedMs = clock.wallMs();
-    const answer = isItself ? this.#ownAnswer() : isReachable ? await this.#ask(each.id) : null;
+    const answer = isItself ? await this.#ownAnswer() : await this.#ask(each.id);
+    const isReachable = answer !== null || !Number.isNaN(transport.activeSinceMs(each.id));
     const { id, name, isLearner, clientUrls } = each;
     return {
       id,
@@ -128,6 +134,7 @@ export class ClusterView {
       name: isItself ? config.name : name,
       isLearner,
       endpoint: clientUrls[0] ?? "",
+      clientUrls,
       problem: isReachable ? null : `${config.name} has no connection to it`,
       answer,
       report:
@@ -135,7 +142,6 @@ export class ClusterView {
           ? null
           : {
               ...answer.report,
-              isUpToDate: UNKNOWN,
               clockAheadMs: clockAheadMs(answer.wallMs, askedMs, clock.wallMs()),
             },
     };
@@ -143,13 +149,16 @@ export class ClusterView {
 
   #ask(id: bigint): Promise<MemberAnswer | null> {
     const { promise, resolve } = Promise.withResolvers<MemberAnswer | null>();
-    const timeoutMs = Math.min(this.#parts.config["election-timeout"], ANSWER_MS_MAX);
-    this.#parts.transport.request(id, this.#question, EMPTY_BYTES, timeoutMs, (answer) => {
-      if (answer === null) this.#silent.add(id);
-      else this.#silent.delete(id);
+    const { config, transport, clock } = this.#parts;
+    const timeoutMs = Math.min(SELF_TEST_WAIT_MS + config["election-timeout"], ANSWER_MS_MAX);
+    transport.request(id, this.#question, EMPTY_BYTES, timeoutMs, (answer) => {
+      // The end of a connection says nothing about the next one.
+      const isSilent = answer === null && !Number.isNaN(transport.activeSinceMs(id));
+      if (isSilent) this.#silentUntilMs.set(id, clock.monotonicMs() + SILENT_MS);
+      else this.#silentUntilMs.delete(id);
       resolve(answer === null ? null : decodeAnswer(answer.body));
     });
-    if (this.#silent.has(id)) resolve(null);
+    if (clock.monotonicMs() < (this.#silentUntilMs.get(id) ?? 0)) resolve(null);
     return promise;
   }
 }

@@ -49,7 +49,14 @@ export function overviewOf(cluster: SeenCluster): ClusterOverview {
     alarms,
     hasQuorum: quorumOf(seen),
     downIds: seen
-      .filter(({ id, problem }) => problem !== null && !isConnectedToAPeer(id, seen))
+      .filter(
+        ({ id, problem }) =>
+          problem !== null &&
+          !isConnectedToAPeer(
+            id,
+            seen.map(({ report }) => report),
+          ),
+      )
       .map(({ id }) => id),
     isAuthEnabled,
     isAskedAnonymously: UNKNOWN,
@@ -111,6 +118,7 @@ export function overviewOf(cluster: SeenCluster): ClusterOverview {
 /** The result is unknown if a leader is known but too few voters answer, as it is just after they have failed. */
 function quorumOf(seen: readonly SeenMember[]): Fact<boolean> {
   if (seen.every(({ report }) => report === null || report.leader === 0n)) return false;
+  if (seen.some(({ report }) => report?.isUpToDate)) return true;
   const voters = seen.filter(({ isLearner }) => !isLearner);
   return 2 * voters.filter(({ report }) => report !== null).length > voters.length ? true : UNKNOWN;
 }

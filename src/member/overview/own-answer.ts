@@ -10,11 +10,12 @@ import {
 } from "../../inspect/doctor/index.ts";
 import { processSample } from "../../io/bun/index.ts";
 import { type PeerTransport, SocketPeerTransport } from "../../peer/index.ts";
+import type { Membership } from "../../state/cluster/index.ts";
 import { diagnosticsOf } from "../monitoring/diagnostics.ts";
 import { peerSamples } from "../monitoring/peer-samples.ts";
 import { archiveDigest } from "../monitoring/shown-settings.ts";
 import type { EdgeParts } from "../network/edge-parts.ts";
-import { peerProblemsOf } from "../network/peer-problems.ts";
+import { peerProblemOf, peerProblemsOf } from "../network/peer-problems.ts";
 import { expiriesOf, hasUnusableTlsFiles } from "../network/prepare-tls.ts";
 import { managementOf } from "./management-of.ts";
 import type { MemberAnswer } from "./member-answer.ts";
@@ -25,21 +26,21 @@ const ACCESS_AGE_MS_MAX = 60_000;
 /** Syncs that are older say nothing about the disk's present state. */
 const RECENT_SYNC_SECONDS = 120;
 
-function linksOf(transport: PeerTransport): Fact<LinkReport[]> {
+function linksOf(transport: PeerTransport, membership: Membership): Fact<LinkReport[]> {
   if (!(transport instanceof SocketPeerTransport)) return UNKNOWN;
   const known = (ms: number): Fact<number> => (Number.isNaN(ms) ? UNKNOWN : ms);
-  return transport
-    .statistics()
-    .map(({ member, isActive, advertisedUrls, roundTrips, recentFailures }) => ({
-      memberId: member,
-      isConnected: isActive,
-      hasIncoming: advertisedUrls.length > 0,
-      roundTripMs: known(roundTrips.urgentMs),
-      queuedRoundTripMs: known(roundTrips.bulkMs),
-      fastestRoundTripMs: known(roundTrips.minimumMs),
-      failures: recentFailures.count,
-      failure: recentFailures.reason,
-    }));
+  return transport.statistics().map((peer) => ({
+    memberId: peer.member,
+    isConnected: peer.isActive,
+    hasIncoming: peer.advertisedUrls.length > 0,
+    probeProblem:
+      peer.probeError === null ? null : peerProblemOf(membership, peer, peer.probeError),
+    roundTripMs: known(peer.roundTrips.urgentMs),
+    queuedRoundTripMs: known(peer.roundTrips.bulkMs),
+    fastestRoundTripMs: known(peer.roundTrips.minimumMs),
+    failures: peer.recentFailures.count,
+    failure: peer.recentFailures.reason,
+  }));
 }
 
 /** Returns the worst recent 99th percentile of the sync latency. */
@@ -64,6 +65,7 @@ function archiveReportOf(archive: ArchiveState): ArchiveReport {
 export function ownAnswer(
   { member, config, transport, certificates, clock }: EdgeParts,
   ledSeconds: number | null,
+  isUpToDate: Fact<boolean>,
 ): MemberAnswer {
   const sample = member.sample();
   const { startSeconds, openFiles, openFilesMax } = processSample();
@@ -84,7 +86,8 @@ export function ownAnswer(
     report: {
       version: CAIRN_VERSION,
       leader: member.state.node.leader(),
-      isCutOff: isCutOff({ member, transport }),
+      isCutOff: isUpToDate === false || isCutOff({ member, transport }),
+      isUpToDate,
       isBehind: sample.isBehind,
       awaitsRestore: member.awaitsRestore(),
       uptimeSeconds,
@@ -113,7 +116,7 @@ export function ownAnswer(
       syncSeconds: syncSeconds && Math.min(syncSeconds, recentTailSeconds(load)),
       recentSyncSeconds: recentSyncSeconds.since(clock.monotonicMs() - RECENT_SYNC_SECONDS * 1000),
       roundTripSeconds,
-      links: linksOf(transport),
+      links: linksOf(transport, member.state.membership),
       snapshotTransfers: [...sample.snapshotTransfers],
       electionMs: config["election-timeout"],
       heartbeatMs: config["heartbeat-interval"],

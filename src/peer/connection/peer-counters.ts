@@ -27,6 +27,8 @@ export interface PeerStatistics {
   /** See `PeerLink`. */
   readonly dialError: string | null;
   readonly advertisedUrls: readonly string[];
+  /** See `DialProbe`. */
+  readonly probeError: string | null;
   readonly activeSinceMs: number;
   readonly roundTripMs: number;
   /** The recent median of each lane, and the minimum since the member connected. Each is NaN while it is unknown. */

@@ -115,7 +115,8 @@ export class IncomingChannel implements ConnectionOwner {
 
   onClosed(reason: string): void {
     this.#count();
-    this.#counters.receiveFailures++;
+    // A member closes its probes and the spare attempts of a dial without using them.
+    if (this.#connection.receivedBytes > 0) this.#counters.receiveFailures++;
     this.#services.options.logger.debug("lost the connection from a peer", {
       "peer-id": this.member.toString(16),
       error: reason,

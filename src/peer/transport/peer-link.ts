@@ -21,20 +21,24 @@ import type { PeerServices } from "../connection/peer-services.ts";
 import { backoffMsMaxAfter } from "../connection/peer-services.ts";
 import type { Lane, PeerAnswer } from "../port.ts";
 import { FRAME_ANSWER } from "../wire/frame.ts";
-import { hasProposalTerms } from "../wire/hello.ts";
+import { hasProposalTerms, hasUrgentChannel } from "../wire/hello.ts";
 import { type LeaseSettings, leaseObstacle, NEVER_MET } from "../wire/lease-settings.ts";
 import { laneOf } from "../wire/message-codec.ts";
+import { DialProbe } from "./dial-probe.ts";
 import { Outage } from "./outage.ts";
 import { OutgoingChannels, type OutgoingChannelsOwner } from "./outgoing-channels.ts";
 
 /** Most different reasons that are logged until the member is connected again. */
 const LOGGED_REASONS_MAX = 8;
 const RECENT_FAILURE_MS = 60_000;
+/** Round trips for the handshakes of TCP, TLS, the join secret and the channel. */
+const DIAL_ROUND_TRIPS = 5;
 
 export class PeerLink implements OutgoingChannelsOwner {
   readonly member: bigint;
   readonly counters: PeerCounters;
   readonly requests: OutstandingRequests;
+  readonly probe: DialProbe;
   /** Reason why a leader must not rely on this member for its lease (see port.ts), or null. */
   leaseObstacle: string | null = NEVER_MET;
   /** Election timeout that the member has reported, or Infinity. */
@@ -74,6 +78,7 @@ export class PeerLink implements OutgoingChannelsOwner {
     this.#services = services;
     this.#logger = services.options.logger;
     this.requests = new OutstandingRequests(limits.requestsMax);
+    this.probe = new DialProbe(services);
     this.#backoff = new Backoff(limits.backoffMsMin, random);
   }
 
@@ -158,11 +163,21 @@ export class PeerLink implements OutgoingChannelsOwner {
     this.#dial();
   }
 
+  /** Updates `probe`. Older releases are not probed, because they would count that as a failed connection. */
+  async probeDial(timeoutMs: number): Promise<void> {
+    if (this.#channels === null || !hasUrgentChannel(this.#channels.protocol)) return;
+    const { member, urls } = this;
+    if (urls.length === 0) return;
+    const target = { member, channel: "urgent" as const, urls, firstUrlIndex: this.#urlIndex };
+    await this.probe.run(target, timeoutMs + DIAL_ROUND_TRIPS * (this.#roundTripMs || 0));
+  }
+
   /** Sets the URLs for the next dial. An open connection stays. */
   setUrls(urls: readonly string[]): void {
     if (urls.length === this.#urls.length && urls.every((url, i) => url === this.#urls[i])) return;
     this.#urls = urls;
     this.#urlIndex = 0;
+    this.probe.reset();
     this.#backoff.reset();
     if (this.#channels !== null) return;
     this.#dialing?.cancel();
@@ -215,6 +230,7 @@ export class PeerLink implements OutgoingChannelsOwner {
   /** Ends the link. Messages in the queue still leave. Waiting requests get no answer from here. */
   end(): void {
     this.#isEnded = true;
+    this.probe.reset();
     this.#timer?.cancel();
     this.#dialing?.cancel();
     this.#channels?.close();
@@ -242,6 +258,7 @@ export class PeerLink implements OutgoingChannelsOwner {
   }
 
   onClosed(reason: string): void {
+    this.probe.reset();
     this.#channels?.close();
     const { clock, limits } = this.#services.options;
     const lastedMs = clock.monotonicMs() - this.#activeSinceMs;

@@ -251,6 +251,11 @@ export class SocketPeerTransport implements PeerTransport, PeerServices, Accepto
     return shortestMs;
   }
 
+  /** Tries a new connection to each connected member. The statistics have the results afterwards. */
+  async probeDials(timeoutMs: number): Promise<void> {
+    await Promise.all(this.#table.all().map((link) => link.probeDial(timeoutMs)));
+  }
+
   /** The statistics of all known members, by ascending id. */
   statistics(): PeerStatistics[] {
     return this.#table.statistics();

@@ -1,12 +1,13 @@
-// Injects one fault at a time into a real cluster. The first finding of the doctor and of /cluster must name the cause
-// and its members, no other finding may blame anything else, and the printed command must help. The small disks are
-// tmpfs mounts, which need root, and strace delays the syncs.
+// Injects one fault at a time into a real cluster. The first finding of the doctor, and of /cluster on every member,
+// must name the cause and its members, no other finding may blame anything else, and the printed command must help.
+// The small disks are tmpfs mounts, which need root, and strace delays the syncs.
 
 import { expect, test } from "bun:test";
 import { execFileSync, spawnSync } from "node:child_process";
 import { mkdirSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { PRINTED_COMMAND } from "../../../src/base/printed-commands.ts";
 import { method } from "../../conformance/differential/grpc-client.ts";
+import { WAIT_MS } from "../../support/limits.ts";
 import { hasLongTests } from "../../support/long-test.ts";
 import { Operator, start } from "./doctor-operator.ts";
 
@@ -64,13 +65,17 @@ class Scene {
     this.onHeal(() => tracer.kill("SIGKILL"));
   }
 
-  put(key, bytes) {
+  put(key, bytes, { client } = this.leader) {
     const request = { key, value: "v".repeat(bytes) };
-    return this.leader.client.unary(method("KV", "Put"), request, { timeoutMilliseconds: 10_000 });
+    return client.unary(method("KV", "Put"), request, { timeoutMilliseconds: 10_000 });
   }
 
-  async putUntilRejected(keyOf, bytes) {
-    for (let count = 0; count < 5000 && "ok" in (await this.put(keyOf(count), bytes)); count++);
+  async putUntilRejected(keyOf, bytes, member) {
+    for (
+      let count = 0;
+      count < 5000 && "ok" in (await this.put(keyOf(count), bytes, member));
+      count++
+    );
   }
 
   /** Writes ten values per second, one at a time, until the cluster is healed. */
@@ -97,6 +102,16 @@ class Scene {
     this.headers = { authorization: `Basic ${btoa("root:secret")}` };
   }
 
+  async restart(member, ...flags) {
+    await member.terminate();
+    member.spawn([...this.flagsOf(member), ...flags]);
+  }
+
+  setLinksOf(member, change) {
+    for (const { name } of this.cluster.othersOf(member))
+      this.links.setBoth(name, member.name, change);
+  }
+
   setAllLinks(change) {
     for (const { name } of this.cluster.members) {
       for (const other of this.cluster.members) this.links.set(name, other.name, change);
@@ -104,7 +119,10 @@ class Scene {
   }
 
   async page(path, { endpoint } = this.leader) {
-    const response = await fetch(`http://${endpoint}${path}`, { headers: this.headers });
+    const response = await fetch(`http://${endpoint}${path}`, {
+      headers: this.headers,
+      signal: AbortSignal.timeout(WAIT_MS),
+    });
     return response.json();
   }
 
@@ -143,11 +161,14 @@ class Scene {
 
 const smallDisk = (member, scene) => scene.mount(member.dataDirectory, "size=40m");
 const ONE_MORE_FAILURE = /one more failure/;
+/** The peers of an isolated member cannot tell that it runs. */
+const LIKE_A_CRASH = /^FOLLOWER does not respond/;
 const COMPACT = "cairn ctl compaction";
 
 /**
  * In `cause` and `also`, LEADER, FOLLOWER and OTHER stand for the names of the members. `also` matches the further
- * findings that the fault justifies. `command` must be in the first remedy, and succeed.
+ * findings that the fault justifies. `command` must be in the first remedy, and succeed. `seenBy` has the cause for
+ * members that cannot know the same as the doctor, or null for those that serve no /cluster.
  */
 const FAULTS = {
   "a follower is killed": {
@@ -157,6 +178,7 @@ const FAULTS = {
     },
     cause: /^FOLLOWER does not respond.*refused/,
     also: ONE_MORE_FAILURE,
+    seenBy: { follower: null },
   },
   "a follower is frozen": {
     inject(scene) {
@@ -165,13 +187,13 @@ const FAULTS = {
     },
     cause: /^FOLLOWER does not respond/,
     also: ONE_MORE_FAILURE,
+    seenBy: { follower: null },
   },
   "the link between two followers is cut": {
     proxied: true,
     inject: ({ links, follower, other }) =>
       links.setBoth(follower.name, other.name, { cut: "drop" }),
     cause: /^(FOLLOWER cannot connect to OTHER|OTHER cannot connect to FOLLOWER): \w/,
-    asks: "follower",
     command: "cairn ctl member list",
   },
   "the link between the leader and a follower is cut, with authentication": {
@@ -181,18 +203,76 @@ const FAULTS = {
       scene.links.setBoth(scene.leader.name, scene.follower.name, { cut: "reset" });
     },
     cause: /^(LEADER cannot connect to FOLLOWER|FOLLOWER cannot connect to LEADER): \w/,
+    // The login needs a leader.
+    seenBy: { follower: null },
     command: "cairn ctl member list",
   },
   "a follower is isolated, with authentication": {
     proxied: true,
     async inject(scene) {
       await scene.enableAuthentication();
-      for (const { name } of [scene.leader, scene.other])
-        scene.links.setBoth(name, scene.follower.name, { cut: "drop" });
+      scene.setLinksOf(scene.follower, { cut: "drop" });
     },
     cause: /^m\d, m\d cannot connect to FOLLOWER: .*timeout/,
-    // Its peers cannot tell this from a crash.
-    asks: null,
+    also: ONE_MORE_FAILURE,
+    seenBy: { leader: LIKE_A_CRASH, other: LIKE_A_CRASH, follower: null },
+  },
+  "a follower is isolated": {
+    proxied: true,
+    inject: (scene) => scene.setLinksOf(scene.follower, { cut: "drop" }),
+    cause: /^m\d, m\d cannot connect to FOLLOWER/,
+    also: /one more failure|^FOLLOWER cannot connect|^As seen from here/,
+    seenBy: {
+      leader: LIKE_A_CRASH,
+      other: LIKE_A_CRASH,
+      follower: /^FOLLOWER cannot communicate with a majority/,
+    },
+  },
+  "the network of a follower drops large packets": {
+    proxied: true,
+    inject(scene) {
+      scene.setLinksOf(scene.follower, { chunkBytesMax: 1400 });
+      scene.keepWriting(5000);
+    },
+    cause: /^Within the last minute, the connection broke .*FOLLOWER/,
+    remedy: /MTU/,
+  },
+  "a firewall drops only new connections to a follower": {
+    proxied: true,
+    inject: ({ links, other, follower }) =>
+      links.set(other.name, follower.name, { dropsDials: true }),
+    cause: /^OTHER cannot open new connections to FOLLOWER: .*timeout/,
+    remedy: /firewall/,
+  },
+  "the peer URL of a follower is mistyped": {
+    async inject(scene) {
+      const { memberId } = await scene.page("/status", scene.follower);
+      await scene.operator.do(
+        `cairn ctl member update ${memberId} --peer-urls=http://${scene.follower.endpoint}`,
+      );
+    },
+    cause:
+      /^m\d, m\d cannot open new connections to FOLLOWER: it advertises .*, but is registered with/,
+    command: "cairn ctl member update",
+  },
+  "a follower advertises the client URL of another member": {
+    async inject(scene) {
+      await scene.restart(scene.follower, `--advertise-client-urls=http://${scene.other.endpoint}`);
+      scene.onHeal(() => scene.restart(scene.follower));
+    },
+    cause: /^(FOLLOWER, OTHER|OTHER, FOLLOWER) advertise the same client URL/,
+    also: /^FOLLOWER is running, but was not checked directly/,
+  },
+  "one member has a much smaller quota": {
+    async inject(scene) {
+      await scene.restart(scene.follower, "--quota-backend-bytes=2000000");
+      await scene.cluster.waitHealthy();
+      await scene.putUntilRejected((count) => `/blobs/${count}`, 100_000, scene.follower);
+      scene.onHeal(() => scene.operator.do("cairn ctl alarm disarm"));
+    },
+    cause: /because FOLLOWER has exceeded its space quota, which is only 2.0 MB/,
+    also: /^FOLLOWER uses|differ in --quota-backend-bytes/,
+    command: "cairn ctl config set",
   },
   "a follower can open connections, but accepts none": {
     proxied: true,
@@ -310,7 +390,7 @@ const FAULTS = {
       leader.spawn(cluster.flagsOf("new"));
     },
     cause: /^The member at .* serves no requests, because its disk is full: .*m1\/data/,
-    asks: null,
+    seenBy: { leader: null },
   },
   "the log that --max-wals=0 keeps fills its own disk": {
     size: 1,
@@ -438,21 +518,34 @@ const HEALTHY = {
   },
 };
 
-async function checkDiagnosis(scene, { cause, also = cause, asks = "leader", remedy = /./ }) {
+async function checkDiagnosis(scene, { cause, also = cause, seenBy = {}, remedy = /./ }) {
   const named = ({ source }) =>
     new RegExp(source.replace(/LEADER|FOLLOWER|OTHER/g, (role) => scene[role.toLowerCase()].name));
-  const check = (texts) => {
-    expect(texts[0]).toMatch(named(cause));
-    expect(texts.filter((text) => !named(cause).test(text) && !named(also).test(text))).toEqual([]);
+  const check = (texts, pattern) => {
+    expect(texts[0]).toMatch(named(pattern));
+    expect(texts.filter((text) => !named(pattern).test(text) && !named(also).test(text))).toEqual(
+      [],
+    );
   };
   let first;
   await scene.eventually(async () => {
     const { findings } = await scene.operator.report();
-    check(findings.map(({ what }) => what));
+    check(
+      findings.map(({ what }) => what),
+      cause,
+    );
     [first] = findings;
-    if (asks !== null)
-      check((await scene.page("/cluster", scene[asks])).findings.map(({ text }) => text));
   });
+  for (const role of ["leader", "follower", "other"]) {
+    if (scene[role] === undefined || seenBy[role] === null) continue;
+    await scene.eventually(async () => {
+      const { findings } = await scene.page("/cluster", scene[role]);
+      check(
+        findings.map(({ text }) => text),
+        seenBy[role] ?? cause,
+      );
+    });
+  }
   expect(first.remedy).toMatch(remedy);
   return first.remedy;
 }

@@ -95,7 +95,8 @@ class Crossing {
       this.destroy();
       return;
     }
-    if (this.#target === null && there.cut === "none" && back.cut === "none") this.#connect();
+    const isOpen = there.cut === "none" && back.cut === "none" && !there.dropsDials;
+    if (this.#target === null && isOpen) this.#connect();
     for (const pipe of this.#pipes) pipe.pump();
   }
 
@@ -177,6 +178,7 @@ class Pipe {
     this.#timer = null;
     while (this.#pieces.length > 0 && !this.#blocked && this.#link().cut === "none") {
       const { chunk, dueMs } = this.#pieces[0]!;
+      if (chunk !== null && chunk.length > this.#link().chunkBytesMax) break;
       const waitMs = dueMs - performance.now();
       if (waitMs > 0) {
         this.#timer = setTimeout(() => this.pump(), waitMs);

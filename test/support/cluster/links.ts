@@ -11,9 +11,20 @@ export interface Link {
   readonly bytesPerSecond: number;
   /** One byte of every chunk arrives changed. */
   readonly isGarbled: boolean;
+  /** A larger chunk blocks its connection, as on a path that drops large packets. */
+  readonly chunkBytesMax: number;
+  /** Whether new connections hang, as behind a stateful firewall. */
+  readonly dropsDials: boolean;
 }
 
-const clear: Link = { cut: "none", delayMs: 0, bytesPerSecond: 0, isGarbled: false };
+const clear: Link = {
+  cut: "none",
+  delayMs: 0,
+  bytesPerSecond: 0,
+  isGarbled: false,
+  chunkBytesMax: Infinity,
+  dropsDials: false,
+};
 
 export class Links {
   readonly #links = new Map<string, Link>();

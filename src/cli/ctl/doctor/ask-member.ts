@@ -64,7 +64,7 @@ export async function relayedReports(
     const report = ownReport.safeParse(value).data;
     if (report === undefined) continue;
     const version = releaseText(ETCD_VERSION, report.version);
-    relayed.set(id, { ...report, version, isUpToDate: UNKNOWN, clockAheadMs: UNKNOWN });
+    relayed.set(id, { ...report, version, clockAheadMs: UNKNOWN });
   }
   return relayed;
 }
@@ -112,7 +112,7 @@ async function readMember(
     version: versionOf(status.version, await memberPage(session, endpoint, "/version")),
     awaitsRestore: own.awaitsRestore ?? (own.keys === 0 && (await awaitsRestore(session))),
     isCutOff: probe.isCutOff ?? own.isCutOff,
-    isUpToDate: probe.isUpToDate,
+    isUpToDate: probe.isUpToDate ?? own.isUpToDate,
     clockAheadMs: aheadMs,
   };
   return { problem: null, report, isOfEtcd };

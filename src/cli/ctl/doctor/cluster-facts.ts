@@ -9,6 +9,7 @@ import {
   type ClusterFacts,
   type EndpointView,
   type Fact,
+  isConnectedToAPeer,
   type MemberFacts,
   needsPrefixes,
   type PrefixFacts,
@@ -33,7 +34,7 @@ export async function clusterFacts(session: Session, unchecked: string[]): Promi
   const members = await Promise.all(
     list.members.map(async ({ ID: id, name, isLearner, clientURLs }) => {
       const [first, ...others] = clientURLs;
-      const found = { id, name, isLearner, endpoint: first ?? "" };
+      const found = { id, name, isLearner, endpoint: first ?? "", clientUrls: clientURLs };
       const answers = await askMember(session, id, first, unchecked);
       if (answers.problem === null) return { ...found, ...answers };
       await views;
@@ -79,7 +80,10 @@ export async function clusterFacts(session: Session, unchecked: string[]): Promi
     alarms: alarms?.alarms,
     hasQuorum,
     downIds: downIds?.filter(
-      (id) => !relayed.has(hexId(id)) && !members.some((each) => each.id === id && each.isRunning),
+      (id) =>
+        !relayed.has(hexId(id)) &&
+        !isConnectedToAPeer(id, [...relayed.values()]) &&
+        !members.some((each) => each.id === id && each.isRunning),
     ),
     isAuthEnabled: auth,
     isAskedAnonymously: !client.options.tls?.cert,

@@ -10,8 +10,8 @@ import { rebuildAdvice } from "../../../base/recovery-advice.ts";
 import {
   type Check,
   CLUSTER_CHECKS,
-  certificateRemedy,
   clientCertificateFinding,
+  connectionRemedy,
   findingsOf,
   type NamedFinding,
   needsAction,
@@ -201,7 +201,7 @@ function nobodyAnswers(endpoints: readonly string[], problems: readonly string[]
     severity: "fault",
     what: `No member responds at ${places.join("; ")}.`,
     remedy:
-      certificateRemedy(problems.join()) ??
+      connectionRemedy(problems.join(), endpoints.join()) ??
       (ofSilence === null ? general : `${general}. ${ofSilence}`),
   };
 }

@@ -34,6 +34,7 @@ export function reportOf(
     version: status.version,
     leader: status.leader,
     isCutOff: own?.isCutOff,
+    isUpToDate: UNKNOWN,
     isBehind: UNKNOWN,
     awaitsRestore: own?.awaitsRestore,
     uptimeSeconds: UNKNOWN,

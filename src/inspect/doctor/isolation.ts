@@ -1,0 +1,38 @@
+/** Recognizes that the facts come from a minority that is cut off, which is likelier than a failure of all others. */
+import type { ClusterFacts, MemberFacts } from "./cluster-facts.ts";
+import { dialErrorOf, quorumSize, voters } from "./connectivity.ts";
+import type { Finding } from "./finding.ts";
+import { nameOf, namesOf, reporting } from "./member-check.ts";
+import { hasPeerFinding } from "./peer-checks.ts";
+
+/** Returns the majority from which the reporting members are cut off, or no members. */
+export function unheardMembers(facts: ClusterFacts): MemberFacts[] {
+  if (facts.hasQuorum === true && facts.members.some(({ problem }) => problem !== null)) return [];
+  const unheard = voters(facts).filter((member) => {
+    if (member.report !== null || hasPeerFinding(member, facts)) return false;
+    const error = dialErrorOf(member, facts);
+    // A refusal shows that the network works, and that the member is down.
+    return member.problem === null || (error !== undefined && !error.includes("refused"));
+  });
+  return unheard.length >= quorumSize(facts) && reporting(facts).length > 0 ? unheard : [];
+}
+
+export function isolationFindings(facts: ClusterFacts): Finding[] {
+  const unheard = unheardMembers(facts);
+  if (unheard.length === 0) return [];
+  const minority = reporting(facts);
+  const names = namesOf(minority);
+  const reasons = unheard.map(
+    (member) =>
+      `${nameOf(member)} (${dialErrorOf(member, facts) ?? "connected, but no report arrives"})`,
+  );
+  return [
+    {
+      severity: minority.every(({ report }) => report.isUpToDate) ? "risk" : "fault",
+      what: `${names} cannot communicate with a majority of the members: ${reasons.join(", ")}.`,
+      remedy:
+        "Ask one of those members, because they may be working. If so, check the firewall, the routes, " +
+        `the name resolution and the MTU of ${names}. Otherwise, start them, or check whether they are frozen.`,
+    },
+  ];
+}

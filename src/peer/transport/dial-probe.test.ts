@@ -1,0 +1,44 @@
+import { expect, test } from "bun:test";
+import { SimNetwork, SimPeer } from "../testing/sim-peers.ts";
+
+async function connectedPair(network = new SimNetwork()) {
+  const [a, b] = [new SimPeer(network, 1n), new SimPeer(network, 2n)];
+  a.knows(b);
+  b.knows(a);
+  await network.pass(2000);
+  const probe = async () => {
+    await Promise.all([a.transport.probeDials(2000), network.pass(2100)]);
+    return a.transport.statistics()[0].probeError;
+  };
+  return { network, a, b, probe };
+}
+
+test.each([
+  ["refused", /connection refused/],
+  ["hangs", /i\/o timeout/],
+])("a probe reports a dial that is %s, and disturbs no connection", async (fate, error) => {
+  const { network, a, b, probe } = await connectedPair();
+  network.fate = () => fate;
+  expect(await probe()).toMatch(error);
+  network.fate = () => "open";
+  expect(await probe()).toBeNull();
+  for (const { transport } of [a, b]) {
+    const counters = { disconnects: 0, receiveFailures: 0 };
+    expect(transport.statistics()).toMatchObject([{ isActive: true, dialError: null, counters }]);
+  }
+});
+
+test("a success is reused until the URL changes", async () => {
+  const { network, a, b, probe } = await connectedPair();
+  const dials = network.dials.length;
+  expect([await probe(), await probe()]).toEqual([null, null]);
+  expect(network.dials).toHaveLength(dials + 1);
+  a.knows({ id: b.id, url: "http://mistyped:2380" });
+  expect(await probe()).toContain("mistyped");
+});
+
+test("an older release is not probed", async () => {
+  const { network, probe } = await connectedPair(Object.assign(new SimNetwork(), { protocol: 3 }));
+  network.fate = () => "refused";
+  expect(await probe()).toBeNull();
+});
