@@ -75,3 +75,17 @@ test("PageCache evicts pages when it is scaled down, and grows again afterwards"
   cache.scale(1);
   expect(fill()).toBe(16);
 });
+
+test("PageCache loses no page that fits, while its table grows and others are dropped", () => {
+  const cache = new PageCache(300 * cost);
+  const ids = Array.from({ length: 300 }, (_, i) => i * 7);
+  for (const id of [...ids, ids[5]]) cache.put(pageOf(id));
+  for (const id of ids) if (id % 3 === 0) cache.drop(id);
+  expect(ids.filter((id) => cache.get(id)?.pageId === id)).toEqual(
+    ids.filter((id) => id % 3 !== 0),
+  );
+  expect([cache.count, cache.bytes]).toEqual([200, 200 * cost]);
+  const smallest = new PageCache(cost);
+  smallest.put(pageOf(2));
+  expect(smallest.count).toBe(1);
+});
