@@ -1,10 +1,9 @@
-import { expect, test } from "bun:test";
-import { runSteps } from "../base/budget.ts";
+import { expect, spyOn, test } from "bun:test";
+import { budget, runSteps } from "../base/budget.ts";
 import { utf8, utf8Text } from "../base/bytes.ts";
 import { TreeDamage, TreeFile } from "../bbolt/index.ts";
 import { FaultDisk } from "../io/testing/fault-disk.ts";
 import { watchOpenFiles } from "../io/testing/open-files.ts";
-import { withBudget } from "../io/testing/with-budget.ts";
 import { Database } from "./database.ts";
 import { DatabaseDamage, isCorruption } from "./database-damage.ts";
 import { DatabaseImage, findCorruption } from "./database-image.ts";
@@ -65,12 +64,11 @@ test.each([
 ])("a check returns %p and closes the file", (expected, corrupt) => {
   const { disk, openFiles } = storedDatabase();
   corrupt(disk);
-  withBudget(0, () => {
-    const steps = findCorruption(disk, "db");
-    let step = steps.next();
-    while (!step.done) step = steps.next();
-    expect([step.value, openFiles()]).toEqual([expect.stringMatching(expected), []]);
-  });
+  using _spent = spyOn(budget, "isSpent").mockReturnValue(true);
+  expect([runSteps(findCorruption(disk, "db")), openFiles()]).toEqual([
+    expect.stringMatching(expected),
+    [],
+  ]);
 });
 
 test("a programming error is not taken for corruption", () => {
@@ -87,4 +85,14 @@ test("a missing bucket is created once, unless the database is read-only", () =>
   const [first, second] = [0, 1].map(() => openTestDatabase(disk).openSnapshot());
   expect(first.get("alarm", LABEL)).toBeUndefined();
   expect(second.transaction.transactionId).toBe(first.transaction.transactionId);
+});
+
+test("a check needs no write access, pauses after each page, and ends at the first corruption", () => {
+  const { disk } = storedDatabase();
+  const open = spyOn(disk, "open");
+  using _spent = spyOn(budget, "isSpent").mockReturnValue(true);
+  const pauses = () => [...findCorruption(disk, "db")].length;
+  expect([pauses(), open.mock.calls]).toEqual([5, [["db", { readOnly: true }]]]);
+  disk.rot("db", Buffer.from(disk.contents("db")).indexOf("row 2"), 1);
+  expect(pauses()).toBe(2);
 });

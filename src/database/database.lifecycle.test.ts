@@ -1,10 +1,12 @@
 // Tests when commits begin, and how snapshots, replacements and failures interact with them.
 import { expect, mock, test } from "bun:test";
 import { utf8 } from "../base/bytes.ts";
+import { TreeFile } from "../bbolt/index.ts";
 import { DiskError } from "../io/index.ts";
 import { FaultDisk } from "../io/testing/fault-disk.ts";
 import { watchOpenFiles } from "../io/testing/open-files.ts";
 import { withBudget } from "../io/testing/with-budget.ts";
+import { BackendHash } from "./backend-hash.ts";
 import { DatabaseDamage } from "./database-damage.ts";
 import { LONG_ROW_BYTES } from "./revision-buffer.ts";
 import { uint64Bytes } from "./revision-key.ts";
@@ -133,7 +135,7 @@ test("a failed spill is reported as a failure of the disk", () => {
   database.holdCommits();
   database.spill(note("spilled"));
   expect(settle).toThrow("injected failure");
-  expect(events).toEqual([]);
+  expect([events, database.isCommitting()]).toEqual([[], true]);
 });
 
 test("an abandoned database closes its file after the running sync, and calls nobody else back", () => {
@@ -335,4 +337,29 @@ test.each([
   database[method]();
   expect(withBudget(0, () => database.beginDefragmentation().step())).toBe("waiting");
   settle();
+});
+
+test("a callback that starts the next commit does not make a suspension end early", () => {
+  const { database, note, write, settle } = setup();
+  write();
+  database.commit(() => {
+    write();
+    database.commit(note("second"));
+    database.suspend(note("idle"));
+  });
+  expect(settle()).toEqual(["second", "idle"]);
+});
+
+test("the hash skips a top-level row that is no bucket", () => {
+  const { disk, database } = setup();
+  const hashOf = (each) => {
+    const hash = new BackendHash(each.openSnapshot());
+    while (!hash.step());
+    return hash.hash();
+  };
+  const before = hashOf(database);
+  const write = TreeFile.open(disk.open("db"), { pageCacheBytes: 0 }).beginWrite();
+  write.root().put(utf8("b"), utf8("value"));
+  write.commitNow();
+  expect(hashOf(openTestDatabase(disk))).toBe(before);
 });

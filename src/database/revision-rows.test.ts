@@ -1,9 +1,9 @@
-import { expect, test } from "bun:test";
+import { expect, spyOn, test } from "bun:test";
 import { budget } from "../base/budget.ts";
 import { bytesToHex, EMPTY_BYTES, utf8, utf8Text } from "../base/bytes.ts";
 import { DAMAGE_ADVICE } from "../bbolt/index.ts";
 import { FaultDisk } from "../io/testing/fault-disk.ts";
-import { RevisionBuffer } from "./revision-buffer.ts";
+import { LONG_ROW_BYTES, RevisionBuffer } from "./revision-buffer.ts";
 import { revisionKey } from "./revision-key.ts";
 import { openTestDatabase } from "./testing/open-test-database.ts";
 
@@ -114,4 +114,47 @@ test("a buffer keeps its rows when it grows, and is reusable after a huge batch"
     expect(buffer.get(count + 1, (count + 1) % 7)).toBeUndefined();
     buffer.clear();
   }
+});
+
+test("rows reach the tree once: in groups of 64, or at once if one is long", () => {
+  const database = openTestDatabase();
+  let main = 0;
+  const feeds = [];
+  using _feed = spyOn(RevisionBuffer.prototype, "putInto").mockImplementation((_, from) =>
+    feeds.push([from, main]),
+  );
+  while (main < 131) {
+    database.appendRevision(++main, 0, false, new Uint8Array(main === 130 ? LONG_ROW_BYTES : 1));
+    database.cursor("lease");
+  }
+  for (let i = 0; i < 2; i++) database.cursor("key");
+  expect(feeds).toEqual([
+    [0, 64],
+    [64, 128],
+    [128, 130],
+    [130, 131],
+  ]);
+});
+
+test("only long values are kept without a copy", () => {
+  const buffer = new RevisionBuffer();
+  const isKept = (length) => {
+    const value = new Uint8Array(length).fill(1);
+    buffer.append(length, 0, false, value, length);
+    return buffer.get(length, 0) === value;
+  };
+  expect([LONG_ROW_BYTES - 1, LONG_ROW_BYTES].map(isKept)).toEqual([false, true]);
+});
+
+test.each([
+  [undefined, 6],
+  [true, 2],
+])("with peeks %p, six stored leaves are read into %d buffers", (peeks, count) => {
+  const database = openTestDatabase();
+  const mains = [1, 2, 3, 4, 5, 6];
+  for (const main of mains) database.appendRevision(main, 0, false, new Uint8Array(3800));
+  database.commitNow();
+  expect(new Set(mains.map((main) => database.getRevision(main, 0, peeks).buffer)).size).toBe(
+    count,
+  );
 });

@@ -2,7 +2,7 @@ import { expect, test } from "bun:test";
 import { encoded, encodePutRequest, errTimeout } from "../../api/index.ts";
 import { EMPTY_BYTES, utf8 } from "../../base/bytes.ts";
 import { RecordingLogger } from "../../io/testing/recording-logger.ts";
-import { CommandKind, encodeCommand } from "../../state/machine/index.ts";
+import { CommandKind, encodeCommand, PendingResponse } from "../../state/machine/index.ts";
 import { ApplyObserver } from "./apply-observer.ts";
 
 function setup() {
@@ -57,4 +57,17 @@ test("the text of a slow command is limited", () => {
   const { observer, logger } = setup();
   observer.observe(CommandKind.put, {}, 1, putOf("k".repeat(5000)));
   expect(logger.lines[0].fields.request.length).toBeLessThanOrEqual(4096);
+});
+
+test.each([
+  [false, "size:4"],
+  [true, "size:-1"],
+])("a pending response (with many operations: %p) is logged as %s", (hasMany, expected) => {
+  const { observer, logger } = setup();
+  const reply = Object.setPrototypeOf(
+    { hasManyOperations: hasMany, outline: { header: { revision: 5 } } },
+    PendingResponse.prototype,
+  );
+  observer.observe(CommandKind.put, reply, 1, putOf("slow"));
+  expect(logger.lines[0].fields.response).toBe(expected);
 });

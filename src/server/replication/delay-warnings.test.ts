@@ -6,7 +6,7 @@ import { MEMBER_ITSELF } from "../../state/auth/index.ts";
 import { CommandKind } from "../../state/machine/index.ts";
 import { MemberWorld } from "../testing/member-world.ts";
 import { newTestCall } from "../testing/test-call.ts";
-import { warnOfLateHeartbeat } from "./delay-warnings.ts";
+import { warnOfLateHeartbeat, warnOfSlowSync } from "./delay-warnings.ts";
 
 test.each([
   [900, []],
@@ -34,5 +34,21 @@ test("a late heartbeat is logged for each other member", () => {
   expect(logger.lines.map(({ fields }) => [fields.to, fields["exceeded-duration"]])).toEqual([
     ["2", "150ms"],
     ["a", "150ms"],
+  ]);
+});
+
+test("the warnings have etcd's threshold and text", () => {
+  const logger = new RecordingLogger();
+  warnOfSlowSync(logger, 1000);
+  warnOfLateHeartbeat(
+    logger,
+    { memberId: 1n, configuration: { voters: [2n], learners: [] }, intervalMs: 100 },
+    350,
+  );
+  expect(logger.lines).toMatchObject([
+    {
+      message: expect.stringMatching(/^leader failed to send out heartbeat on time;.* slow disk$/),
+      fields: { "heartbeat-interval": "100ms", "expected-duration": "200ms" },
+    },
   ]);
 });

@@ -26,3 +26,28 @@ test("the tolerance rises at once up to a limit, and falls with each fast commit
 test("a commit that only this member learns of late does not count", () => {
   expect(tolerances([50], 10)).toEqual([0]);
 });
+
+test("neither an idle log nor a replaced entry changes the tolerance", () => {
+  let [last, commit] = [1, 0];
+  const pace = new QuorumPace({
+    electionTimeoutTicks: 10,
+    lastIndex: () => last,
+    commitIndex: () => commit,
+    isAppliedByPeer: () => false,
+  });
+  const after = (indexes) => {
+    [last, commit] = indexes;
+    pace.tick();
+    return pace.toleranceTicks;
+  };
+  expect(
+    [
+      [1, 0],
+      [1, 1],
+      [1, 1],
+      [3, 1],
+      [3, 1],
+      [2, 1],
+    ].map(after),
+  ).toEqual([5, 5, 5, 5, 10, 5]);
+});

@@ -3,8 +3,8 @@
 import { describe, expect, mock, test } from "bun:test";
 import { errRequestTooManyRequests } from "../../api/index.ts";
 import { budget } from "../../base/budget.ts";
-import { utf8, utf8Text } from "../../base/bytes.ts";
-import { ENTRY_COMMAND } from "../../base/entry-kind.ts";
+import { EMPTY_BYTES, utf8, utf8Text } from "../../base/bytes.ts";
+import { ENTRY_COMMAND, ENTRY_MEMBERSHIP } from "../../base/entry-kind.ts";
 import { SimClock } from "../../io/testing/sim-clock.ts";
 import {
   accepted,
@@ -252,7 +252,7 @@ describe("a follower", () => {
   });
 
   test("holds its own proposals if the connection breaks before they leave, up to a limit", () => {
-    const { loop, away, receive, propose, places } = following();
+    const { loop, away, receive, propose, places, sendSnapshot } = following();
     propose("a");
     away.add(8n);
     receive(forwardedBy9("z", 0));
@@ -261,6 +261,7 @@ describe("a follower", () => {
     away.clear();
     loop.memberConnected(8n);
     expect(places()).toEqual({ sent: "za0123456789" });
+    expect(sendSnapshot).not.toHaveBeenCalled();
   });
 
   test.each([
@@ -419,4 +420,117 @@ test.each([
   expect(places()).toEqual({});
   loop.wake();
   expect([sent, clock.pendingCount]).toEqual([[], 0]);
+});
+
+test("a member without a leader rejects proposals once it holds too many", () => {
+  const { propose } = setup();
+  expect(["0123456789a", "b"].map(propose)).toEqual([null, errRequestTooManyRequests]);
+});
+
+test("a full follower still forwards what it has held", () => {
+  const { backlog, propose, receive, places } = setup();
+  backlog.isFull = true;
+  propose("a");
+  receive(heartbeat(FROM_PEER));
+  expect(places()).toEqual({ sent: "a" });
+});
+
+test("a proposal for a leader that is not connected keeps its deadline", () => {
+  const { clock, away, propose, receive, places } = following();
+  away.add(8n);
+  propose("a");
+  for (const ms of [4000, 3000]) {
+    clock.stand(ms);
+    receive(heartbeat(FROM_PEER));
+  }
+  away.clear();
+  receive();
+  expect(places()).toEqual({});
+});
+
+test("a follower never gathers proposals, however large its batches are", () => {
+  const { receive, propose, sent, loop } = busy();
+  receive(heartbeat({ ...FROM_PEER, term: 3 }));
+  propose("a");
+  loop.receive([]);
+  expect(sent.at(-1).kind).toBe("propose");
+});
+
+test("heartbeats cause no writes and do not end the gathering, and a commit causes no sync", () => {
+  const { clock, node, wal, receive, propose } = busy();
+  wal.append.mockClear();
+  wal.flush.mockClear();
+  clock.advance(300);
+  receive(accepted({ ...FROM_PEER, index: 9 }));
+  propose("a");
+  expect([wal.append.mock.calls.length, wal.flush.mock.calls, node.lastIndex()]).toEqual([
+    1,
+    [],
+    9,
+  ]);
+});
+
+test.each([
+  ["step", (loop) => loop.receive([heartbeat(FROM_PEER)])],
+  ["reportDown", (loop) => loop.memberDown(8n, [])],
+])("due ticks come before raft's %s", (method, deliver) => {
+  const { clock, node, loop, onTick } = following();
+  node.raft[method] = mock(() => onTick.mock.calls.length);
+  clock.stand(100);
+  deliver(loop);
+  expect(node.raft[method]).toHaveLastReturnedWith(1);
+});
+
+test("a lone member ticks until it leads, and again once another member has joined", () => {
+  const { clock, node, loop, apply, onTick } = setup({ voters: [SELF] });
+  clock.advance(5000);
+  expect([node.isLeader(), onTick.mock.calls.length]).toEqual([true, 11]);
+  const change = { kind: "add-learner", member: 8n };
+  apply.mockImplementation(({ index }) => loop.applyMembership(index, change) ?? true);
+  loop.propose(ENTRY_MEMBERSHIP, EMPTY_BYTES);
+  clock.advance(100);
+  expect(onTick).toHaveBeenCalledTimes(12);
+});
+
+test("an entry that stops the member is the last one that is applied", () => {
+  const { node, loop, apply, onApplied, receive, clock } = busy();
+  onApplied.mockClear();
+  apply.mockImplementation(() => loop.stop() ?? true);
+  receive(accepted({ ...FROM_PEER, index: node.lastIndex() }));
+  expect([apply.mock.lastCall[0].index, onApplied.mock.calls, clock.pendingCount]).toEqual([
+    2,
+    [],
+    0,
+  ]);
+});
+
+test("a snapshot is not installed after a stop", () => {
+  const { node, loop, wal, receive, installSnapshot } = following();
+  wal.flush.mockImplementation((done) => {
+    loop.stop();
+    done();
+  });
+  receive({
+    kind: "snapshot",
+    from: 8n,
+    to: SELF,
+    term: 2,
+    snapshot: { index: 9, term: 2, configuration: node.raft.configuration },
+  });
+  expect(installSnapshot).not.toHaveBeenCalled();
+});
+
+test.each([
+  ["later", false],
+  ["while proposals of an earlier term wait", true],
+])("entries that are applied %s cause another turn", (_, isWaiting) => {
+  const { clock, loop, forwarded, applyLimit, onTurn, receive } = busy();
+  forwarded.hasEarlierThan.mockReturnValue(isWaiting);
+  applyLimit.mockReturnValue(isWaiting ? 9 : 0);
+  onTurn.mockClear();
+  receive(accepted({ ...FROM_PEER, index: 9 }));
+  applyLimit.mockReturnValue(9);
+  loop.applyMore();
+  clock.advance(0);
+  expect(onTurn).toHaveBeenCalledTimes(2);
 });

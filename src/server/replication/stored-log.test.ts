@@ -1,11 +1,11 @@
-import { expect, test } from "bun:test";
+import { expect, spyOn, test } from "bun:test";
 import { runSteps } from "../../base/budget.ts";
 import { Background, DiskError, MemoryDisk } from "../../io/index.ts";
 import { SeededRandom } from "../../io/testing/seeded-random.ts";
 import { SimClock } from "../../io/testing/sim-clock.ts";
 import { forEachSeed } from "../../io/testing/test-seed.ts";
 import { type Entry, NO_MEMBERS } from "../../raft/index.ts";
-import { WriteAheadLog } from "../../wal/index.ts";
+import { LogReader, WriteAheadLog } from "../../wal/index.ts";
 import { CommittedLog } from "./committed-log.ts";
 import { StoredLog } from "./stored-log.ts";
 
@@ -207,4 +207,30 @@ test("CommittedLog reads from any position up to the commit index, and from memo
     expect(read(after)).toEqual(entries.slice(after, 95));
   for (const name of disk.list(DIRECTORY)) disk.remove(`${DIRECTORY}/${name}`);
   expect([read(89), read(90, 1)]).toEqual([null, [entries[90]]]);
+});
+
+test("a read that needs several steps ends once, and a programming error in it is not hidden", () => {
+  const { clock, log, entries, loads } = withSlowFollower();
+  using read = spyOn(LogReader.prototype, "read").mockImplementationOnce(function* () {
+    yield;
+    yield;
+    return null;
+  });
+  log.entries(11, 101, 1);
+  clock.advance(10);
+  expect([loads.count, log.entries(log.firstIndex(), 101, 1)]).toEqual([1, [entries[90]]]);
+  read.mockImplementationOnce(() => null);
+  log.dropFromMemory(95, 10);
+  log.entries(91, 101, 1);
+  expect(() => clock.advance(10)).toThrow(TypeError);
+});
+
+test("CommittedLog continues with the same reader", () => {
+  const { disk, log, entries } = withSlowFollower();
+  let commit = 20;
+  const committed = new CommittedLog({ storage: log, commit: () => commit }, disk, DIRECTORY);
+  using read = spyOn(LogReader.prototype, "read");
+  for (; commit < 60; commit += 20)
+    expect(runSteps(committed.read(commit - 20, 1e6))).toEqual(entries.slice(commit - 20, commit));
+  expect(new Set(read.mock.contexts).size).toBe(1);
 });
