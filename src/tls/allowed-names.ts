@@ -12,17 +12,20 @@ export function nameProblem(socket: TLSSocket, files: TlsFiles): string | null {
   if (names.length === 0 && hosts.length === 0) return null;
   const certificate = socket.authorized ? socket.getPeerCertificate() : null;
   if (certificate?.subject === undefined) return REFUSED;
+  // Of several common names, the last one counts.
+  const commonName = [certificate.subject.CN].flat().at(-1) ?? "";
   const isAllowed =
     names.length > 0
-      ? names.includes(String(certificate.subject.CN ?? ""))
+      ? names.includes(commonName)
       : hosts.some((host) => isValidFor(certificate, host));
   return isAllowed ? null : REFUSED;
 }
 
 const REFUSED = "client certificate authentication failed";
 
-function isValidFor(certificate: PeerCertificate, host: string): boolean {
+/** Only alternative names count. The runtime would use the common name if none of them is a DNS name. */
+function isValidFor({ subjectaltname }: PeerCertificate, host: string): boolean {
   return (
-    certificate.subjectaltname !== undefined && checkServerIdentity(host, certificate) === undefined
+    checkServerIdentity(host, { subject: {}, subjectaltname } as PeerCertificate) === undefined
   );
 }
