@@ -33,3 +33,7 @@ test("what is behind the 72nd byte does not count, as for hashes that older vers
     expect(await verify(letter.repeat(count - 1), hash)).toBe(false);
   }
 });
+
+test("no password matches a malformed hash", async () => {
+  for (const hash of ["", "a", "$2a$10$short"]) expect(await verify("a", hash)).toBe(false);
+});

@@ -6,12 +6,12 @@ import { NOBODY } from "../../state/auth/index.ts";
 import { openTokens } from "./open-tokens.ts";
 import { SimpleTokens } from "./simple-tokens.ts";
 
-function open() {
+function open(ttlMs = 300_000) {
   const clock = new SimClock();
   const state = { appliedIndex: 10 };
   const random = new BunRandom();
   const appliedIndex = () => state.appliedIndex;
-  const tokens = new SimpleTokens({ clock, random, ttlMs: 300_000, appliedIndex });
+  const tokens = new SimpleTokens({ clock, random, ttlMs, appliedIndex });
   const waited: string[] = [];
   const wait = (token: string) => tokens.whenDecided(token, () => waited.push(token));
   return { clock, state, tokens, waited, wait };
@@ -79,7 +79,7 @@ describe("SimpleTokens", () => {
   test("only a token whose entry is still to come is undecided", () => {
     const { tokens } = open();
     tokens.assign("ann", "known.11");
-    const texts = ["known.11", "past.10", "future.11", "none", "bad.x", ".", "a.1.99"];
+    const texts = ["known.11", "past.10", "future.11", "none", "bad.x", "bad.99x", ".", "a.1.99"];
     expect(texts.filter((text) => !tokens.isDecided(text))).toEqual(["future.11", "a.1.99"]);
   });
 
@@ -93,12 +93,14 @@ describe("SimpleTokens", () => {
     expect(waited).toEqual(["a.11"]);
     clock.advance(6000);
     expect(waited).toEqual(["a.11"]);
-    clock.advance(2000);
+    clock.advance(1000);
     expect(waited).toEqual(["a.11", "b.12", "c.13"]);
     expect(clock.pendingCount).toBe(0);
     wait("d.14");
     tokens.stop();
     expect(waited.at(-1)).toBe("d.14");
+    expect(clock.pendingCount).toBe(0);
+    tokens.stop();
   });
 
   test("so many may wait, and the next one does not", () => {
@@ -108,5 +110,55 @@ describe("SimpleTokens", () => {
     wait("b.11");
     expect(waited).toEqual(["b.11"]);
     tokens.stop();
+  });
+
+  test("each waiter continues as soon as its own entry is applied", () => {
+    const { state, tokens, waited, wait } = open();
+    for (const token of ["a.12", "a.11", "a.13"]) wait(token);
+    while (++state.appliedIndex <= 13) {
+      tokens.onApplied();
+      expect(waited.splice(0)).toEqual([`a.${state.appliedIndex}`]);
+    }
+  });
+
+  test("all letters are equally likely", () => {
+    // Every byte value occurs equally often, and each call returns only one of them.
+    let calls = 0;
+    const random = { fill: (bytes) => bytes.fill(calls++) };
+    const tokens = new SimpleTokens({ clock: new SimClock(), random });
+    const made = [];
+    for (let i = 0; i < 52 * 8; i++) tokens.create(NOBODY, (letters) => made.push(letters));
+    const counts = Object.values(Object.groupBy(made, String)).map(({ length }) => length);
+    expect(counts).toEqual(new Array(52).fill(8));
+  });
+
+  test("a token has expired even if the sweep has not reached it", () => {
+    const { clock, tokens } = open(1000);
+    for (let i = 0; i < 2000; i++) tokens.assign("ann", `a.${i}`);
+    clock.advance(1000);
+    expect(tokens.identityOf("a.1999", 7)).toBeNull();
+  });
+
+  test("tokens are revoked for one user or for all, also after others have expired", () => {
+    const { clock, tokens } = open(2000);
+    const valid = () => ["ann", "bob"].filter((token) => tokens.identityOf(token, 7) !== null);
+    tokens.assign("ann", "old");
+    clock.advance(1000);
+    for (const name of ["ann", "bob"]) tokens.assign(name, name);
+    clock.advance(1000);
+    tokens.revoke("unknown");
+    expect(valid()).toEqual(["ann", "bob"]);
+    tokens.revoke("ann");
+    expect(valid()).toEqual(["bob"]);
+    tokens.revoke(null);
+    expect(valid()).toEqual([]);
+  });
+
+  test("above 100,000 tokens in total, a user keeps only 100", () => {
+    const { tokens } = open();
+    for (let i = 0; i < 100_000; i++) tokens.assign(`user${i % 10}`, `a.${i}`);
+    expect(tokens.identityOf("a.9", 7)).not.toBeNull();
+    for (let i = 0; i < 102; i++) tokens.assign("ann", `b.${i}`);
+    expect([0, 1, 2].filter((i) => tokens.identityOf(`b.${i}`, 7) !== null)).toEqual([2]);
   });
 });

@@ -30,7 +30,17 @@ function open() {
     passwords.check("ann", ANN, password, address, call, (isRight) => answers.push(isRight));
   const invent = (name: string, address: string) =>
     passwords.check(name, undefined, "guess", address, { aborted: false }, () => {});
-  return { clock, verified, answers, login, invent };
+  /** Returns the result of one check, and how long it took. Without a hash, the user does not exist. */
+  function timed(name, hash, password, address = "user") {
+    const user = hash === undefined ? undefined : { passwordHash: utf8(hash) };
+    const startMs = clock.monotonicMs();
+    let result;
+    const done = (isRight) => (result = [isRight, clock.monotonicMs() - startMs]);
+    expect(passwords.check(name, user, password, address, {}, done)).toBe(true);
+    while (clock.pendingCount > 0) clock.runNext(Infinity);
+    return result;
+  }
+  return { clock, verified, answers, login, invent, timed };
 }
 
 test("guesses are slow, also when each has a connection of its own and many come at once", () => {
@@ -123,4 +133,66 @@ test("a waiting check is dropped once all of its callers have left, and is not c
   expect(answers.filter((answer) => answer === null)).toHaveLength(5);
   login("right", "user");
   expect(verified).toEqual(["first", "second", "shared", "right"]);
+});
+
+test("only the right password is remembered, and only for its user and hash", () => {
+  const { timed } = open();
+  expect(timed("ann", "right", "right")).toEqual([true, 50]);
+  for (let i = 0; i < 2; i++) {
+    expect(timed("ann", "right", "wrong")).toEqual([false, 50]);
+    expect(timed("ann", "right", "right")).toEqual([true, 0]);
+  }
+  expect(timed("bob", "right", "right")).toEqual([true, 50]);
+  expect(timed("ann", "changed", "right")).toEqual([false, 50]);
+  expect(timed("ann", "rig", "htright")).toEqual([false, 50]);
+});
+
+test("a login does not share the running check of an earlier hash", () => {
+  const { answers, login, timed } = open();
+  login("right", "user");
+  expect([timed("ann", "changed", "right"), answers]).toEqual([[false, 50], [true]]);
+});
+
+test.each([undefined, ""])(
+  "a user with the hash %p takes as long to reject as any other",
+  (hash) => {
+    const { verified, timed } = open();
+    for (const password of ["a", "", "b"])
+      expect(timed("bob", hash, password)).toEqual([false, 50]);
+    // The first check computes the hash that the others verify.
+    expect(verified).toEqual(["", "b"]);
+  },
+);
+
+test("delays double with each wrong password, and end after five quiet minutes", () => {
+  const { clock, timed } = open();
+  const guesses = (count) => Array.from({ length: count }, () => timed("ann", "a", "wrong")[1]);
+  for (let i = 0; i < 9; i++) timed("ann", `${i}`, `${i}`);
+  expect(guesses(7)).toEqual([50, 50, 50, 50, 50, 100, 200]);
+  expect(timed("bob", "a", "wrong")).toEqual([false, 50]);
+  clock.advance(300_000 - 100);
+  expect(guesses(2)).toEqual([50, 800]);
+  clock.advance(300_000 - 49);
+  expect(guesses(6)).toEqual([50, 50, 50, 50, 50, 100]);
+});
+
+test("the 10,000 most recent passwords are remembered", () => {
+  const { timed } = open();
+  for (const [i, name] of ["ann", "bob", "ann"].entries()) timed(name, `${i}`, `${i}`);
+  for (let i = 0; i < 9_999; i++) timed(`user ${i}`, "a", "a");
+  expect([timed("ann", "2", "2")[1], timed("bob", "1", "1")[1]]).toEqual([0, 50]);
+});
+
+test("finished checks release all their places, and answer 200 callers in a turn", () => {
+  const { clock, answers, login, invent } = open();
+  for (let round = 0; round < 3; round++) {
+    let [callers, checks] = [0, 0];
+    while (callers < 5000 && login("wrong")) callers++;
+    while (checks < 5000 && invent(`name ${checks}`, "thief")) checks++;
+    expect([callers, checks]).toEqual([2001, 499]);
+    clock.runNext(Infinity);
+    expect(answers).toHaveLength(200);
+    clock.advance(60_000);
+    expect(answers.splice(0)).toHaveLength(2001);
+  }
 });

@@ -41,6 +41,25 @@ class Model {
     );
   }
 
+  /** Returns whose tokens a successful change revokes, and whose open calls are checked again. Null means everybody. */
+  affectedBy({ kind, user, role, grant }: Change) {
+    const holders = [...this.users.keys()].filter((name) => this.users.get(name).has(role)).sort();
+    const replaces = this.roles
+      .get(role)
+      ?.some(({ key, end }) => key === grant.key && end === grant.end);
+    const byKind = {
+      enable: [[], this.isEnabled ? [] : [null]],
+      disable: [this.isEnabled ? [null] : [], []],
+      deleteUser: [[user], [user]],
+      changePassword: [[user], [user]],
+      revokeRole: [[], [user]],
+      deleteRole: [[], holders],
+      grantPermission: [[], replaces ? holders : []],
+      revokePermission: [[], holders],
+    };
+    return byKind[kind] ?? [[], []];
+  }
+
   /** Does what `change` says and gives "" for success, else the end of etcd's text. */
   apply({ kind, user, role, grant }: Change): string {
     const roles = this.users.get(user);
@@ -121,6 +140,7 @@ const change = fc.record({
     "grantPermission",
     "revokePermission",
   ),
+  reloads: fc.constantFrom(false, false, false, true),
   user: fc.constantFrom("root", "ann", "bob"),
   role: fc.constantFrom("root", "one", "two"),
   grant: fc.record({
@@ -192,33 +212,43 @@ function tableOf(store: AuthStore): string {
 
 test("any changes of users and roles leave the permissions that the rules say, also when loaded again", () => {
   fc.assert(
-    fc.property(fc.array(change, { maxLength: 40 }), (changes) => {
+    fc.property(fc.array(change, { maxLength: 60, size: "max" }), (changes) => {
       const database = openTestDatabase();
       const narrowed = new Set<string | null>();
-      const store = new AuthStore(database);
+      const revoked = [];
+      const store = new AuthStore(database, (user) => revoked.push(user));
       store.onNarrowed((users) => {
         for (const user of users ?? [null]) narrowed.add(user);
       });
       const model = new Model();
       for (const each of [...OPENING, ...changes]) {
-        const before = model.isEnabled ? lost(model, null) : null;
+        const before = lost(model, null);
+        const affected = model.affectedBy(each);
+        if (each.reloads) store.reload();
+        revoked.length = 0;
         narrowed.clear();
         const answer = apply(store, each)?.message.replace("etcdserver: ", "") ?? "";
         expect(answer).toBe(model.apply(each));
         const expected = table((...question) => model.may(...question));
-        expect(tableOf(store)).toBe(expected);
-        expect(tableOf(new AuthStore(database))).toBe(expected);
-        expect(store.revision()).toBe(model.revision);
-        if (before === null) continue;
+        for (const tested of [store, new AuthStore(database)]) {
+          expect(tableOf(tested)).toBe(expected);
+          expect([tested.revision(), tested.isEnabled()]).toEqual([
+            model.revision,
+            model.isEnabled,
+          ]);
+          expect(tested.roleNames()).toEqual([...model.roles.keys()].sort());
+          expect(tested.userNames().map((name) => [name, ...tested.user(name).roles])).toEqual(
+            [...model.users].map(([name, roles]) => [name, ...[...roles].sort()]).sort(),
+          );
+        }
+        expect([revoked, [...narrowed].sort()]).toEqual(answer === "" ? affected : [[], []]);
         // Every user who lost a permission was named, so that the user's watches end.
         for (const user of lost(model, before)) {
           expect(narrowed.has(null) || narrowed.has(user.split(" ")[0]!)).toBe(true);
         }
       }
-      expect(store.userNames()).toEqual([...model.users.keys()].sort());
-      expect(store.roleNames()).toEqual([...model.roles.keys()].sort());
     }),
-    { numRuns: runs(300) },
+    { numRuns: runs(200) },
   );
 });
 

@@ -46,12 +46,6 @@ export class KeyRanges {
       .filter(hasKeys);
   }
 
-  /** Returns whether the start and every key of the range are in the set. */
-  covers({ start, end }: KeyRange): boolean {
-    const range = this.rangeOf(start);
-    return range !== undefined && !isLonger(end, range.end);
-  }
-
   /** Returns the range of the set that contains a key. */
   rangeOf(key: Uint8Array): KeyRange | undefined {
     let low = 0;

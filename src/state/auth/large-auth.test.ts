@@ -6,15 +6,7 @@ import { budget, STEP_UNITS } from "../../base/budget.ts";
 import { compareBytes, EMPTY_BYTES, equalBytes, utf8 } from "../../base/bytes.ts";
 import { openTestDatabase } from "../../database/testing/open-test-database.ts";
 import { AuthStore } from "./auth-store.ts";
-import { KeyRanges, keyRange } from "./key-ranges.ts";
-import { AllowedKeys } from "./permissions.ts";
-import {
-  encodeStoredRole,
-  type Role,
-  rangesOf,
-  withoutPermission,
-  withPermission,
-} from "./role.ts";
+import { encodeStoredRole, type Role, withoutPermission, withPermission } from "./role.ts";
 
 const keyOf = (n: number) => utf8(String(n).padStart(4, "0"));
 const single = (n: number): Permission => ({ permType: 2, key: keyOf(n), range_end: EMPTY_BYTES });
@@ -52,25 +44,6 @@ test("a role that is changed in place has the bytes of one that is sorted and en
         expect(encodeStoredRole(role)).toEqual(bytes);
       }
     }),
-  );
-});
-
-test("shared and merged roles together permit what one set of all their ranges does", () => {
-  const role = fc.array(permission(80), { maxLength: 50, size: "max" });
-  fc.assert(
-    fc.property(fc.array(role, { maxLength: 4 }), (lists) => {
-      const roles = lists.map((permissions): Role => ({ name: "r", permissions }));
-      const allowed = new AllowedKeys(roles, true);
-      const all = new KeyRanges(roles.flatMap((each) => rangesOf(each, true)));
-      for (let start = 0; start < 80; start += 7) {
-        for (const end of [EMPTY_BYTES, keyOf(start + 1), keyOf(start + 5), new Uint8Array(1)]) {
-          const range = keyRange(keyOf(start), end);
-          expect(allowed.covers(range)).toBe(all.covers(range));
-          expect(allowed.within(range)).toEqual(all.within(range));
-        }
-      }
-    }),
-    { numRuns: 30 },
   );
 });
 

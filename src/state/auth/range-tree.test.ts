@@ -1,5 +1,7 @@
 import { expect, test } from "bun:test";
 import { utf8 } from "../../base/bytes.ts";
+import { SeededRandom } from "../../io/testing/seeded-random.ts";
+import { forEachSeed } from "../../io/testing/test-seed.ts";
 import { keyRange } from "./key-ranges.ts";
 import { type RangeOrder, RangeTree } from "./range-tree.ts";
 
@@ -35,4 +37,17 @@ test("ranges that end before they begin are allowed where etcd finds the permiss
     ["g", "\0"],
   ] as const;
   expect(allowed(mixed, "by-start")).toBe("a ba cab dabc eabcd fe gef hefg");
+});
+
+test("ordering by start and end equals ordering by a start to which the end is appended", () => {
+  forEachSeed(200, (seed) => {
+    const random = new SeededRandom(seed);
+    // No requested key lies between a start and its longer form.
+    const pairs = Array.from({ length: 2 + random.below(12) }, () => {
+      const at = random.below(4);
+      return [`${KEYS[at]}0`, KEYS[at + 1 + random.below(8)] ?? "\0"];
+    });
+    const extended = pairs.map(([start, end]) => [start + end.replace("\0", "z"), end]);
+    expect(allowed(pairs, "by-start-and-end")).toBe(allowed(extended, "by-start"));
+  });
 });

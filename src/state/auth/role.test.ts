@@ -1,7 +1,14 @@
 import { expect, test } from "bun:test";
 import { PermissionType } from "../../api/index.ts";
 import { EMPTY_BYTES, utf8 } from "../../base/bytes.ts";
-import { type Role, withPermission } from "./role.ts";
+import {
+  encodeStoredRole,
+  ROOT_PERMISSION,
+  type Role,
+  storedRoleBytes,
+  withPermission,
+} from "./role.ts";
+import { permissionOf } from "./testing/test-auth.ts";
 
 test("a permission that is granted again keeps its place among those of the same key, as in etcd", () => {
   const [read, write] = [PermissionType.READ, PermissionType.WRITE];
@@ -12,4 +19,16 @@ test("a permission that is granted again keeps its place among those of the same
     role = withPermission(role, each);
   }
   expect(role.permissions).toEqual([{ ...first, permType: write }, second]);
+});
+
+test("the size of a role is estimated until the role is encoded, and is exact from then on", () => {
+  const permissions = ["b", "c", "d"].map((end) => permissionOf("a", end, PermissionType.WRITE));
+  const role = { name: "name", permissions };
+  const estimate = storedRoleBytes(role);
+  const { length } = encodeStoredRole(role);
+  expect([estimate, storedRoleBytes(role)]).toEqual([length - (2 + role.name.length), length]);
+});
+
+test("the role root is described as reading and writing all keys", () => {
+  expect(ROOT_PERMISSION).toEqual(permissionOf("", "\0", PermissionType.READWRITE));
 });
