@@ -40,7 +40,7 @@ export interface NextSegmentEvents {
 }
 
 /** Prepared file for the log, and the size to which it is allocated. */
-export interface TakenSegment {
+interface TakenSegment {
   readonly file: DiskFile;
   readonly bytes: number;
 }
@@ -100,9 +100,9 @@ export class NextSegment {
    * Returns the prepared file, to which the caller writes the first batch. Throws DiskError if
    * there is no room for the smallest segment.
    */
-  take(allocate: Allocate = preallocate): TakenSegment {
+  take(allocate: Allocate = preallocate, wantedBytes: number = 0): TakenSegment {
     const file = this.#opened();
-    for (let bytes = this.#segmentBytes; ; ) {
+    for (let bytes = Math.max(this.#segmentBytes, wantedBytes); ; ) {
       try {
         // Preparing may not have come to its end. Only the smallest segment is essential.
         if (bytes > SEGMENT_BYTES_MIN) file.preallocate(bytes);

@@ -37,6 +37,29 @@ test("segments double under load, and become small again without it", () => {
   expect(log.sizeBytes).toBe(1000 * sizes().reduce((sum, size) => sum + size));
 });
 
+test("a disk with slow syncs gets the largest segment at its first cut", () => {
+  const { disk, write, sizes } = newLog();
+  disk.syncMode = "step";
+  for (let batch = 0; batch < 30; batch++) {
+    write(1, 2200);
+    while (disk.step());
+  }
+  expect(sizes()).toEqual([250, 2000]);
+});
+
+test("a cut syncs the name together with the batch, and keeps the old segment until both are durable", () => {
+  const { disk, log, write } = newLog();
+  write(6);
+  disk.syncMode = "step";
+  write(1);
+  disk.step();
+  expect(log.statistics()).toMatchObject({ cutCount: 1, pendingBytes: 0 });
+  disk.step();
+  expect([log.syncedIndex(), log.releaseBefore(7)]).toEqual([6, []]);
+  disk.step();
+  expect([log.syncedIndex(), log.releaseBefore(7).length]).toEqual([7, 1]);
+});
+
 test("segments stay small on a small disk", () => {
   const { write, sizes } = newLog(8_000_000);
   write(100);
@@ -46,8 +69,7 @@ test("segments stay small on a small disk", () => {
 test("a log without entries continues after a cut to the smallest segment and a power failure", () => {
   const { disk, options, log, write, sizes } = newLog();
   write(60);
-  log.cutToSmallest();
-  log.releaseBefore(61);
+  log.cutToSmallest(() => log.releaseBefore(61));
   expect([sizes(), log.sizeBytes]).toEqual([[250], 250_000]);
   disk.crash(1);
   const { log: reopened, recovered } = WriteAheadLog.open(options, 60);

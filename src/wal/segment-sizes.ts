@@ -9,6 +9,8 @@ import type { WalOptions } from "./types.ts";
 export const SEGMENT_BYTES_MIN = 250_000;
 /** Time for which a segment should last at the current load. */
 const SEGMENT_MS = 60_000;
+/** Duration of a sync from which the additional syncs of a cut can make requests time out. */
+const SLOW_SYNC_MS = 1000;
 /** A segment takes at most this fraction of the space that the log can use. */
 export const SEGMENT_DISK_SHARE: number = 1 / 16;
 
@@ -41,11 +43,20 @@ export class SegmentSizes {
     const forLoad = (filledBytes * SEGMENT_MS) / Math.max(1, nowMs - this.#cutMs);
     this.#cutMs = nowMs;
     this.#writtenAtCutBytes = writtenBytes;
+    return this.#limit(Math.min(forLoad, 2 * Math.max(segmentBytes, filledBytes)), logBytes);
+  }
+
+  /** Returns the least size for a segment that begins now. A slow disk gets the largest one, whatever the load. */
+  forSyncTime(syncMs: number, logBytes: number): number {
+    return syncMs < SLOW_SYNC_MS ? 0 : this.#limit(Number.POSITIVE_INFINITY, logBytes);
+  }
+
+  #limit(wantedBytes: number, logBytes: number): number {
     if (this.bytesMin === this.#configuredBytesMax) return this.bytesMin;
     const freeBytes = leastFreeBytes(this.#disk, [this.#directory]) ?? Number.POSITIVE_INFINITY;
     const forDisk = Math.max(this.bytesMin, (freeBytes + logBytes) * SEGMENT_DISK_SHARE);
     this.bytesMax = Math.min(this.#configuredBytesMax, forDisk);
-    const bytes = Math.min(forLoad, 2 * Math.max(segmentBytes, filledBytes), this.bytesMax);
+    const bytes = Math.min(wantedBytes, this.bytesMax);
     return Math.max(this.bytesMin, Math.floor(bytes / 8) * 8);
   }
 }

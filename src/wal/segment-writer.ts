@@ -80,7 +80,7 @@ export class SegmentWriter {
     this.#markWritten = true;
   }
 
-  /** Continues in the next segment, whose first batch is durable under its final name. */
+  /** Continues in the next segment, whose first batch is durable. */
   switchTo(disk: Disk, path: string, fileBytes: number, start: SegmentStart): void {
     this.file.close();
     this.file = disk.open(path);

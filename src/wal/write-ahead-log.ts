@@ -18,7 +18,7 @@ import { BatchBuilder } from "./batch-builder.ts";
 import type { ChainState } from "./chain.ts";
 import { createLogDirectory } from "./create-log.ts";
 import { FLAG_CLOSED, FLAG_MARK, KIND_MINIMUM_RELEASE, KIND_SNAPSHOT_MARK } from "./format.ts";
-import { NextSegment, type TakenSegment } from "./next-segment.ts";
+import { NextSegment } from "./next-segment.ts";
 import { QuietTimer } from "./quiet-timer.ts";
 import { recoverLog } from "./recovery.ts";
 import { RestartPoint } from "./restart-point.ts";
@@ -58,14 +58,6 @@ interface LogStart {
   readonly currentBytes: number;
 }
 
-/** A new segment that has its name, which may not be durable yet. */
-interface Cut {
-  readonly name: SegmentName;
-  readonly start: SegmentStart;
-  readonly segmentBytes: number;
-  readonly startMs: number;
-}
-
 type Activity = "idle" | "syncing" | "cutting" | "failed" | "closed";
 
 export class WriteAheadLog {
@@ -99,7 +91,9 @@ export class WriteAheadLog {
   #activity: Activity = "idle";
   #pumping = false;
   #mustCut = false;
-  #cut: Cut | null = null;
+  /** False from a cut until the first batch after it is durable. */
+  #isNameSynced = true;
+  #lastSyncMs = 0;
   /** Last entry, even if it is not written yet. */
   #lastIndex: number;
   #lastTerm: number;
@@ -267,7 +261,9 @@ export class WriteAheadLog {
 
   /** Removes the segments without entries at or after `index`, except for the newest. Returns their names. */
   releaseBefore(index: number): string[] {
-    return this.#segments.releaseBefore(index);
+    // A crash may still lose a new segment, so the one before it must stay.
+    const indexMax = this.#isNameSynced ? index : this.#segments.latest.firstIndex - 1;
+    return this.#segments.releaseBefore(Math.min(index, indexMax));
   }
 
   /** Size of all segments, without the one that is being prepared. */
@@ -295,22 +291,17 @@ export class WriteAheadLog {
   }
 
   /**
-   * Continues in a segment of the smallest size, so that a larger one can be released. Blocks until it is durable. Does
-   * nothing while a write is under way, or if the disk has no room.
+   * Continues in a segment of the smallest size, so that a larger one can be released. Calls `done` when it is
+   * durable, or at once while a write is under way or if the disk has no room.
    */
-  cutToSmallest(): void {
+  cutToSmallest(done: () => void): void {
     const { bytesMin } = this.#sizes;
-    if (this.#activity !== "idle" || this.latestSegmentBytes <= bytesMin) return;
-    this.#next.release();
-    this.#next = this.#newNextSegment(bytesMin);
-    if (attempt(() => this.#next.take(this.allocate)) !== null) return;
-    this.#orFail(() => {
-      const startMs = this.#nowMs();
-      const { file, start, bytes } = this.#writeSegmentStart();
-      file.syncNow();
-      this.#nameSegment(start, bytes, startMs);
-      this.#finishCutNow();
-    });
+    if (this.#activity === "idle" && this.latestSegmentBytes > bytesMin) {
+      this.#next.release();
+      this.#next = this.#newNextSegment(bytesMin);
+      if (this.#forceCut(done)) return;
+    }
+    done();
   }
 
   /** Verifies what has been written until now. Returns the first damage in each segment. */
@@ -325,11 +316,16 @@ export class WriteAheadLog {
    */
   leaveSegment(path: string, done: () => void): void {
     const isWritable = this.#activity === "idle" || this.#activity === "syncing";
-    if (!isWritable || path !== this.#pathOf(this.#segments.latest)) return;
-    if (attempt(() => this.#next.take(this.allocate)) !== null) return;
+    if (isWritable && path === this.#pathOf(this.#segments.latest)) this.#forceCut(done);
+  }
+
+  /** Returns false if the disk has no room for another segment. */
+  #forceCut(done: () => void): boolean {
+    if (attempt(() => this.#next.take(this.allocate)) !== null) return false;
     this.#mustCut = true;
     this.append([], this.#hardState);
     this.flush(done);
+    return true;
   }
 
   get writtenBytes(): number {
@@ -359,18 +355,14 @@ export class WriteAheadLog {
    */
   close(): void {
     if (this.#activity === "closed") return;
-    // The old segment must not grow once the new one has its name.
-    const failure =
-      this.#activity === "cutting" && this.#cut !== null
-        ? attempt(() => this.#finishCutNow())
-        : null;
-    const before = failure === null ? this.#activity : "failed";
+    const before = this.#activity;
     this.#activity = "closed";
     this.#quiet?.cancel();
     // Files that are being synced are closed afterwards.
     if (before !== "cutting") this.#next.release();
     const writer = this.#writer;
     if (before !== "failed") {
+      if (!this.#isNameSynced) this.#disk.syncDirectory(this.#directory);
       writer.file.syncNow();
       if (this.#builder.recordCount > 0) {
         writer.writeBatch(this.#builder, this.#lastIndex, this.#lastTerm, this.allocate);
@@ -382,7 +374,6 @@ export class WriteAheadLog {
     }
     if (before !== "syncing") writer.file.close();
     this.onClosed();
-    if (failure !== null) throw failure;
   }
 
   /** Starts the next write if possible. It is a loop, because a disk may finish a sync at once. */
@@ -421,7 +412,17 @@ export class WriteAheadLog {
     this.#count.writtenBytes += bytes;
     this.#writtenMs = this.#nowMs();
     this.#observer.written?.((this.#writtenMs - startMs) / 1000, bytes);
-    this.#writer.file.sync(this.#batchSynced);
+    if (this.#isNameSynced) this.#writer.file.sync(this.#batchSynced);
+    else this.#syncBatchAndName();
+  }
+
+  #syncBatchAndName(): void {
+    const results: (DiskError | null)[] = [];
+    const done = (error: DiskError | null): void => {
+      if (results.push(error) === 2) this.#batchSynced(results[0] ?? error);
+    };
+    this.#writer.file.sync(done);
+    this.#disk.syncDirectoryInBackground(this.#directory, done);
   }
 
   readonly #batchSynced = (error: DiskError | null): void => {
@@ -432,10 +433,12 @@ export class WriteAheadLog {
       return;
     }
     this.#activity = "idle";
+    this.#isNameSynced = true;
     this.#count.syncCount++;
     this.#syncedIndex = this.#writer.chain.previous.lastIndex;
     const nowMs = this.#nowMs();
-    this.#observer.synced?.((nowMs - this.#writtenMs) / 1000);
+    this.#lastSyncMs = nowMs - this.#writtenMs;
+    this.#observer.synced?.(this.#lastSyncMs / 1000);
     this.#quiet?.touch(nowMs);
     moveAll(this.#inFlight, this.#synced);
     // Waiting entries are written first, so that the disk syncs them while the callbacks run.
@@ -447,56 +450,34 @@ export class WriteAheadLog {
   };
 
   /**
-   * Begins the next segment. It gets its name only when its first batch is durable, and the name is durable before
-   * another batch follows. So a segment always begins with a whole batch.
+   * Begins the next segment. It gets its name only when its first batch is durable, so a segment always begins with a
+   * whole batch. The name is synced together with the second batch.
    */
   #startCut(): void {
     const startMs = this.#nowMs();
-    const { file, start, bytes } = this.#writeSegmentStart();
-    this.#activity = "cutting";
-    file.sync((error) => {
-      if (this.#activity === "closed") this.#next.release();
-      if (this.#activity !== "cutting") return;
-      if (error === null) this.#orFail(() => this.#nameSegment(start, bytes, startMs));
-      else this.#fail(error);
-      if (this.#cut !== null)
-        this.#disk.syncDirectoryInBackground(this.#directory, this.#nameSynced);
-    });
-  }
-
-  readonly #nameSynced = (error: DiskError | null): void => {
-    if (this.#activity !== "cutting") return;
-    if (error === null) this.#orFail(() => this.#finishCut());
-    else this.#fail(error);
-    this.#pump();
-  };
-
-  #writeSegmentStart(): TakenSegment & { readonly start: SegmentStart } {
     const { chain } = this.#writer;
-    const { file, bytes } = this.#next.take(this.allocate);
+    const bytesMin = this.#mustCut ? 0 : this.#sizes.forSyncTime(this.#lastSyncMs, this.sizeBytes);
+    const { file, bytes } = this.#next.take(this.allocate, bytesMin);
     this.#mustCut = false;
     const hardState = this.#writtenHardState;
     const start = encodeSegmentStart(chain.segment + 1, chain, this.#metadata, hardState, bytes);
     file.writeAt(start.bytes, 0, start.bytes.length, 0);
     this.#count.writtenBytes += start.bytes.length;
-    return { file, bytes, start };
+    this.#activity = "cutting";
+    file.sync((error) => {
+      if (this.#activity === "closed") this.#next.release();
+      if (this.#activity !== "cutting") return;
+      if (error === null) this.#orFail(() => this.#finishCut(start, bytes, startMs));
+      else this.#fail(error);
+      this.#pump();
+    });
   }
 
-  #nameSegment(start: SegmentStart, segmentBytes: number, startMs: number): void {
+  #finishCut(start: SegmentStart, segmentBytes: number, startMs: number): void {
     const { chain } = this.#writer;
     const name = segmentName(chain.segment + 1, chain.previous.lastIndex + 1);
     this.#disk.rename(this.#next.path, this.#pathOf(name));
-    this.#cut = { name, start, segmentBytes, startMs };
-  }
-
-  #finishCutNow(): void {
-    this.#disk.syncDirectory(this.#directory);
-    this.#finishCut();
-  }
-
-  #finishCut(): void {
-    const { name, start, segmentBytes, startMs } = this.#cut!;
-    this.#cut = null;
+    this.#isNameSynced = false;
     this.#next.release();
     this.#writer.switchTo(this.#disk, this.#pathOf(name), segmentBytes, start);
     this.#segments.add(name, segmentBytes);

@@ -197,7 +197,9 @@ export class LogTrimmer {
       const seconds = (): number => (clock.monotonicMs() - startMs) / 1000;
       const done = (error: DiskError | null): void => {
         instruments.snapshotFileSeconds.observe(seconds());
-        this.#saved(snapshot, error, shrinking);
+        const saved = (): void => this.#saved(snapshot, error, shrinking);
+        if (shrinking.length > 0 && !this.#stopped) this.#leaveLargeSegment(saved);
+        else saved();
       };
       saveSnapshotFile(disk, snapshotDirectory, snapshot, done, () =>
         instruments.snapshotEncodingSeconds.observe(seconds()),
@@ -266,8 +268,10 @@ export class LogTrimmer {
     const snapshot = applied();
     saveSnapshotFile(disk, snapshotDirectory, snapshot, (error) => {
       this.#report(snapshot.index, error);
-      this.#trim(snapshot, true);
-      done();
+      this.#leaveLargeSegment(() => {
+        this.#trim(snapshot);
+        done();
+      });
     });
   }
 
@@ -337,7 +341,7 @@ export class LogTrimmer {
     this.#snapshotIndex = index;
     this.#snapshotMs = clock.monotonicMs();
     this.#report(index, error);
-    this.#trim(snapshot, shrinking.length > 0);
+    this.#trim(snapshot);
     for (const done of shrinking) done();
     this.onApplied();
   }
@@ -351,10 +355,15 @@ export class LogTrimmer {
     }
   }
 
-  #trim({ index, term }: RaftSnapshot, isShrinking: boolean): void {
-    const { wal, disk, snapshotDirectory, limits, logger } = this.#parts;
+  #leaveLargeSegment(done: () => void): void {
+    const { wal, limits } = this.#parts;
     const isOversized = wal.latestSegmentBytes >= SNAPSHOT_BYTES_MIN && limits.walSegmentsMax > 0;
-    if (isShrinking && isOversized && !this.#keepsForPeers()) wal.cutToSmallest();
+    if (isOversized && !this.#keepsForPeers()) wal.cutToSmallest(done);
+    else done();
+  }
+
+  #trim({ index, term }: RaftSnapshot): void {
+    const { wal, disk, snapshotDirectory, limits, logger } = this.#parts;
     wal.saveSnapshotMark(index, term);
     const files: string[] = [];
     try {
