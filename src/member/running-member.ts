@@ -249,10 +249,13 @@ export class RunningMember {
     this.closeClients();
   }
 
-  /** Lets a member that is still starting serve its status and `/livez`, and reject all other requests. */
-  serveOnlyStatus(): void {
+  /** Opens the client ports of a member that is still starting, for the requests that need no leader. */
+  serveEarly(cause: "no-quorum" | "catching-up"): void {
     if (this.isServingClients || this.isStopping) return;
-    this.member.parts.fence.servesOnlyStatus = true;
+    const { state, parts, memberId } = this.member;
+    // A member publishes its client URLs through the log before it serves for the first time.
+    const hasServed = (state.membership.member(memberId)?.clientUrls.length ?? 0) > 0;
+    parts.fence.earlyService = cause === "no-quorum" ? cause : hasServed ? "stale" : "empty";
     // A failure is reported when the member becomes ready and starts its listeners again.
     for (const each of this.#listeners.client) Promise.try(() => each.start()).catch(() => {});
   }

@@ -104,7 +104,9 @@ export async function serve(start: Start, running: RunningMember): Promise<boole
   announceListeners(config, member.memberId, log);
   for (const listener of listeners.client) listener.openEarly(EARLY_OPENING_MS);
   // A snapshot can take minutes, and a liveness probe must not restart the member in the meantime.
-  member.parts.applyStall.onStall(() => running.serveOnlyStatus());
+  const serveEarly = (): void => running.serveEarly("catching-up");
+  member.parts.applyStall.onStall(serveEarly);
+  member.parts.applyStall.onSnapshotWait = serveEarly;
   await peers.meet?.(member.edge);
   running.archive = archive?.attach(running) ?? null;
   const isReady = await becomeReady(start, running);
@@ -114,7 +116,7 @@ export async function serve(start: Start, running: RunningMember): Promise<boole
   const { client } = running.listeners;
   await Promise.all(client.map((listener) => listener.start()));
   if (!isReady) return true;
-  member.parts.fence.servesOnlyStatus = false;
+  member.parts.fence.earlyService = null;
   running.isServingClients = true;
   stopWhenIdle(running, config["idle-exit"], member.options.clock, log, host.stopped);
   announce(config, client, log);

@@ -2,6 +2,7 @@
  * Loads the code of the HTTP pages on first use, so that a start need not wait for it. Probes and
  * metrics do not load the HTTP API, whose schemas take several MiB.
  */
+import { errNoLeader } from "../../api/index.ts";
 import type { FetchHandler } from "../../http/index.ts";
 import type { PageParts, ProbePages } from "./probe-pages.ts";
 
@@ -9,6 +10,8 @@ import type { PageParts, ProbePages } from "./probe-pages.ts";
 type MemberPages = Readonly<Record<"client" | "metrics", FetchHandler>>;
 
 const PROBE_TARGET = /^\/(health|livez|readyz|metrics)(\?|$)/;
+/** Paths that are public or pass the call gate. Others decide by the member's state who may see the cluster. */
+const STATELESS_PATH = /^\/(version$|(livez|readyz|v3|v3alpha|v3beta)\/)/;
 
 export function latePages(parts: PageParts): MemberPages {
   let probes: Promise<ProbePages> | null = null;
@@ -24,6 +27,9 @@ export function latePages(parts: PageParts): MemberPages {
   const metrics: FetchHandler = async (request, info) => (await loadProbes()).serve(request, info);
   const client: FetchHandler = async (request, info) => {
     if (PROBE_TARGET.test(info.target)) return metrics(request, info);
+    if (parts.member.awaitsState() && !STATELESS_PATH.test(new URL(request.url).pathname)) {
+      return Response.json({ error: errNoLeader.message }, { status: 503 });
+    }
     all ??= loadAll();
     return (await all)(request, info);
   };

@@ -61,7 +61,7 @@ export class ManagedStart {
       archive,
       isStopping: () => running.isStopping,
       onLeaving: () => running.onLeaving(),
-      onLostQuorum: () => running.serveOnlyStatus(),
+      onLostQuorum: () => running.serveEarly("no-quorum"),
     });
     return this.#managed.outcome;
   }

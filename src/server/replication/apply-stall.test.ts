@@ -50,3 +50,12 @@ test.each([
 ])("a member is not stalled if %s", (_name, change) => {
   expect(firstStall(change)).toBeNull();
 });
+
+test("a wait for a snapshot is reported even if the member knows nothing about its peers", () => {
+  const ticks = [];
+  firstStall((tick, stall) => {
+    stall.onSnapshotWait = () => ticks.push(tick);
+    return { disk: false, snapshot: 9, peers: {} };
+  });
+  expect(ticks[0]).toBe(30);
+});

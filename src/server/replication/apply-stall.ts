@@ -33,6 +33,8 @@ export interface ApplyStallParts {
 export class ApplyStall {
   /** Null unless the member is stalled. */
   cause: StallCause | null = null;
+  /** Called at each tick of a long wait for a snapshot, even if no quorum is known to be ahead. */
+  onSnapshotWait: () => void = () => {};
   readonly #parts: ApplyStallParts;
   readonly #listeners: (() => void)[] = [];
   #appliedIndex = 0;
@@ -75,6 +77,7 @@ export class ApplyStall {
     this.#blockedTicks++;
     this.#behindTicks = this.#isQuorumAhead() ? this.#behindTicks + 1 : 0;
     if (this.#blockedTicks < BLOCKED_ELECTIONS * electionTimeoutTicks) return;
+    if (awaitsSnapshot) this.onSnapshotWait();
     if (this.#behindTicks < BEHIND_ELECTIONS * electionTimeoutTicks) return;
     if (!awaitsSnapshot && this.#blockedTicks < this.#parts.diskToleranceTicks()) return;
     this.#begin(awaitsSnapshot ? "snapshot" : "disk");

@@ -22,6 +22,12 @@ export interface SplitGuard {
   onForeignLeader(leader: bigint): void;
 }
 
+/**
+ * Why clients can connect to a member that is not ready. A member that is catching up is "stale" if it has served
+ * before, and otherwise "empty": it then knows neither the keys nor whether authentication is on.
+ */
+export type EarlyService = "no-quorum" | "stale" | "empty";
+
 export class Fence {
   owner: FenceOwner | null = null;
   splitGuard: SplitGuard | null = null;
@@ -29,8 +35,8 @@ export class Fence {
   rejection: EtcdError | null = null;
   /** Error for all requests but reads, while the cluster yields to another one; otherwise null. */
   writeRejection: EtcdError | null = null;
-  /** Whether clients can connect to a member that is not ready, only to find out what it is waiting for. */
-  servesOnlyStatus = false;
+  /** Null unless the member has opened its client ports before it is ready. */
+  earlyService: EarlyService | null = null;
 
   applyLimit(): number {
     return this.owner === null ? Number.POSITIVE_INFINITY : this.owner.applyLimit();

@@ -28,7 +28,7 @@ function allowed({ member }: MemberWorld): string[] {
 
 test.each([
   ["fenced", "fence", { rejection: error }, []],
-  ["starting", "fence", { servesOnlyStatus: true }, ["Status"]],
+  ["starting", "fence", { earlyService: "no-quorum" }, ["Status"]],
   ["yielding", "fence", { writeRejection: error }, ["Status", "HashKV", "Range", "Snapshot"]],
   ["corrupt", "corruption", { rejection: error }, ["Status"]],
   ["diverged", "divergence", { rejection: error }, ["Status", "HashKV"]],

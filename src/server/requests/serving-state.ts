@@ -21,7 +21,7 @@ import type { Fence } from "../replication/fence.ts";
 export type Operation = MethodName | "Restore" | "Liveness" | "Readiness";
 
 export interface ServingStateParts {
-  readonly fence: Pick<Fence, "rejection" | "writeRejection" | "servesOnlyStatus">;
+  readonly fence: Pick<Fence, "rejection" | "writeRejection" | "earlyService">;
   readonly corruption: { readonly rejection: EtcdError | null; readonly servesReads: boolean };
   readonly divergence: { readonly rejection: EtcdError | null };
   readonly stall: Pick<ApplyStall, "cause">;
@@ -42,6 +42,7 @@ const errAwaitingRestore = new EtcdError(
 
 const STATUS: readonly Operation[] = ["Liveness", "Status", "MemberList"];
 const KEY_READS: readonly Operation[] = ["Range", "RangeStream", "KeyHistory", "RevisionAt"];
+const READS: readonly Operation[] = [...KEY_READS, "Txn", "MemberList"];
 const DIAGNOSIS: readonly Operation[] = [
   ...STATUS,
   "Authenticate",
@@ -121,11 +122,30 @@ const STATES: readonly State[] = [
     allows: [...DIAGNOSIS, ...ADMINISTRATION, "Restore", "Readiness"],
   },
   // Still starting, and listening only so that clients can find out why.
-  { error: ({ fence }) => (fence.servesOnlyStatus ? errNoLeader : null), allows: STATUS },
+  {
+    error: ({ fence }) => (fence.earlyService === "no-quorum" ? errNoLeader : null),
+    allows: STATUS,
+  },
+  {
+    error: ({ fence }) => (fence.earlyService === "empty" ? errNoLeader : null),
+    allows: ["Liveness", "Status"],
+  },
+  // Still starting, with the state of its previous run.
+  {
+    error: ({ fence }) => (fence.earlyService === "stale" ? errNoLeader : null),
+    allows: ["Liveness", "Status"],
+    allowsIfSerializable: READS,
+  },
   // Yielding to another cluster. It still serves its keys, so the operator can also save them.
   {
     error: ({ fence }) => fence.writeRejection,
     allows: [...DIAGNOSIS, ...KEY_READS, "Snapshot"],
+  },
+  // Unable to keep up with the quorum.
+  {
+    error: ({ stall }) => (stall.cause === null ? null : errNoLeader),
+    allows: WHILE_STALLED,
+    allowsIfSerializable: READS,
   },
 ];
 
@@ -152,21 +172,19 @@ export class ServingState {
     for (const state of STATES) {
       const error = state.error(this.#parts);
       if (error === null || state.allows.includes(operation)) continue;
-      if (!request?.serializable || !state.allowsIfSerializable?.includes(operation)) return error;
+      const isRead = state.allowsIfSerializable?.includes(operation);
+      if (!isRead || !isSerializable(operation, request)) return error;
     }
-    return this.#parts.stall.cause === null || isServedWhileStalled(operation, request)
-      ? null
-      : errNoLeader;
+    return null;
   }
 }
 
-function isServedWhileStalled(
+function isSerializable(
   operation: Operation,
   request?: { readonly serializable?: boolean },
 ): boolean {
-  if (WHILE_STALLED.includes(operation)) return true;
   if (request === undefined) return false;
   if (operation === "Txn") return isSerializableTxn(request as TxnRequest);
   if (operation === "MemberList") return !(request as MemberListRequest).linearizable;
-  return KEY_READS.includes(operation) && request.serializable === true;
+  return request.serializable === true;
 }

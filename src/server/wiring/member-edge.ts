@@ -61,6 +61,8 @@ export interface MemberEdge {
   readonly restoreAs: RestoreParts["restoreAs"];
   /** Returns whether the member serves no keys because of --await-restore. */
   readonly awaitsRestore: () => boolean;
+  /** Returns whether the member has yet to receive the cluster's state, including its users. */
+  readonly awaitsState: () => boolean;
   readonly load: () => LoadReport;
   /** Answers questions of this name from other members. */
   readonly answerPeers: PeerRequests["register"];
@@ -118,6 +120,7 @@ export function edgeOf(options: MemberOptions, parts: BuiltParts & RestoreParts)
     answerPeers: (name, handler) => parts.peerRequests.register(name, handler),
     hash: (revision, done) => hashes.compute(revision, done),
     awaitsRestore: parts.awaitsRestore,
+    awaitsState: () => parts.fence.earlyService === "empty",
     sample: () => sampleOf(options, parts),
     catchUp: (done) => reads.wait(done),
     disarm: (alarm) =>
