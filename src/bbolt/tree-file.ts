@@ -23,6 +23,8 @@ import { growthStepBytes, type WriterHost, WriteTransaction } from "./write-tran
 
 export interface TreeFileOptions {
   readOnly?: boolean;
+  /** Set if the file is known to be durable, which spares the open a blocking sync. */
+  isSynced?: boolean;
   /** Most memory for cached pages, without those that callers hold. */
   pageCacheBytes: number;
   /** Page size of a new file: a power of two, 4096 by default. */
@@ -90,7 +92,7 @@ export class TreeFile {
       }
       // A killed process may have left a meta page that only the system's memory has. It counts
       // now, and the next commit overwrites pages of the one before. So it must be durable first.
-      else file.syncNow();
+      else if (!options.isSynced) file.syncNow();
     }
     const tree = new TreeFile(file, options);
     if (!tree.#readOnly) yield* tree.#loadFreelist();

@@ -30,6 +30,8 @@ export interface DatabaseOptions {
   pageCacheBytes: number;
   /** Opens a whole database only for reading. */
   readOnly?: boolean;
+  /** See `TreeFileOptions`. */
+  isSynced?: boolean;
   /** Called once if the disk fails. The caller ends the member. */
   onFailure: (error: DiskError) => void;
 }

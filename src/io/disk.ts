@@ -23,8 +23,8 @@ export interface Disk {
   readonly space?: SpaceMeter | undefined;
   /** Returns the names in a directory, sorted. */
   list(path: string): string[];
-  /** Creates a directory and its missing parents with mode 0700, durably. */
-  makeDirectory(path: string): void;
+  /** Creates a directory and its missing parents with mode 0700, durably unless the caller syncs them. */
+  makeDirectory(path: string, options?: { readonly withoutSync?: boolean }): void;
   rename(from: string, to: string): void;
   /** Exchanges two names in one step. Returns false if the system cannot. */
   exchange(one: string, other: string): boolean;

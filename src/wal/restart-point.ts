@@ -4,7 +4,7 @@
  * same bytes. Without it, a start reads all headers of the segment.
  */
 import { equalBytes } from "../base/bytes.ts";
-import { attempt, type Disk, type DiskFile } from "../io/index.ts";
+import { attempt, type Disk, type DiskError, type DiskFile } from "../io/index.ts";
 import { type BatchHeader, readBatchHeader } from "./batch-header.ts";
 import { type ChainState, moveTo } from "./chain.ts";
 import { BATCH_HEADER_BYTES, FLAG_MARK } from "./format.ts";
@@ -75,15 +75,21 @@ function pathOf(disk: Disk, directory: string): string {
 /**
  * Makes release 0.1.0 refuse this log. It ends before it changes anything if the restart point is a
  * directory, which later releases accept. `note` names a file in that directory, for people who
- * look for the reason. Throws DiskError.
+ * look for the reason. With `onSynced`, a change is synced on another thread. Throws DiskError.
  */
-export function refuseFirstRelease(disk: Disk, directory: string, note: string): void {
+export function refuseFirstRelease(
+  disk: Disk,
+  directory: string,
+  note: string,
+  onSynced?: (error: DiskError | null) => void,
+): void {
   const path = `${directory}/${RESTART_POINT}`;
   if (disk.isDirectory(path)) return;
   if (disk.exists(path)) disk.remove(path);
-  disk.makeDirectory(path);
+  disk.makeDirectory(path, { withoutSync: true });
   disk.open(`${path}/${note}`, { create: true }).close();
-  disk.syncDirectory(directory);
+  if (onSynced === undefined) disk.syncDirectory(directory);
+  else disk.syncDirectoryInBackground(directory, onSynced);
 }
 
 /**

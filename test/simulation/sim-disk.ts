@@ -9,6 +9,8 @@ export class SimDisk extends FaultDisk {
   syncMsMax = 4;
   /** Mean time that each sync takes in addition. */
   slowSyncMs = 0;
+  /** Paths that were synced on the member's own thread. */
+  blockingSyncs: string[] = [];
   /** Capacity while no other program fills the disk. */
   sizeBytes = Number.POSITIVE_INFINITY;
   /** The latest time that another program has filled the disk, and the capacity that it left. */
@@ -79,9 +81,20 @@ export class SimDisk extends FaultDisk {
     }
   }
 
+  override open(path, options) {
+    const file = super.open(path, options);
+    const syncNow = file.syncNow.bind(file);
+    file.syncNow = () => {
+      syncNow();
+      this.blockingSyncs.push(path);
+    };
+    return file;
+  }
+
   /** A slow sync on the member's only thread stops the process for as long. */
   override syncDirectory(path: string): void {
     super.syncDirectory(path);
+    this.blockingSyncs.push(path);
     if (this.slowSyncMs === 0) return;
     this.#process.world.note(`${this.#process.name} waits for a sync of ${path}`);
     this.#process.pause();

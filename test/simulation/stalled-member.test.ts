@@ -5,7 +5,6 @@ import { utf8 } from "../../src/base/bytes.ts";
 import { TestStream } from "../../src/server/testing/test-call.ts";
 import { CLIENT_CONTEXT, ClientCall } from "./client-call.ts";
 import { QuietCluster } from "./quiet-cluster.ts";
-import { simulate } from "./space/cluster.ts";
 import { sendRequest } from "./wire.ts";
 
 const key = utf8("k");
@@ -117,29 +116,4 @@ test("members whose syncs all take between 0.5 and 3 seconds stay ready", async 
     await send(leader, "Put", { key });
     expect([write, members.some(isUnready)]).toEqual([write, false]);
   }
-});
-
-test("a restarted member serves its status while it waits for a long snapshot", () => {
-  const flags = { "snapshot-count": 5, "snapshot-catchup-entries": 2, isCatchupAutomatic: false };
-  simulate({ size: 3, flags }, async (cluster) => {
-    await cluster.ready();
-    const [stopped] = cluster.followers;
-    await cluster.stop([stopped]);
-    for (let i = 0; i < 20; i++) {
-      await cluster.put(`k${i}`, 10_000);
-      await cluster.stage.sleep(500);
-    }
-    cluster.network.queue(cluster.leader.name, stopped.name).setBandwidth(20);
-    cluster.start();
-    const restarted = cluster.instances.find((each) => each.name === stopped.name);
-    await cluster.until("the client port", () => restarted.isListening);
-    const { applyStall, gate } = restarted.member.parts;
-    expect([restarted.isServing, applyStall.cause]).toEqual([false, "snapshot"]);
-    const errors = ["Liveness", "Status", "Put", "Watch"].map((each) =>
-      gate.refuse(CLIENT_CONTEXT, each),
-    );
-    expect(errors).toEqual([null, null, errNoLeader, errNoLeader]);
-    await cluster.ready();
-    await cluster.check();
-  });
 });

@@ -44,8 +44,8 @@ export interface ArchiverOptions
   readonly keepsNeedingArchive?: boolean;
   /** Called when `applyLimit`, `isOwner` or `isReady` may have changed. */
   readonly onProgress: () => void;
-  /** Must store the epoch durably before it returns. */
-  readonly onEpoch: (epoch: Epoch) => void;
+  /** Stores the epoch durably. It must call `checkActive`, which may throw, before each change of a file. */
+  readonly onEpoch: (epoch: Epoch, checkActive: () => void) => Promise<void>;
   /** Called when the member's own disk has failed. The member must stop. */
   readonly onDiskFailure: (error: DiskError) => void;
   /** Called once when another instance took this cluster over. The member must stop serving. */

@@ -76,11 +76,11 @@ export class Archiver {
         ...options,
         marks: this.#marks,
         objectBytes: sizes.objectBytes,
-        saveEpoch: (epoch) => {
-          // A request may return after the stop, when the member's files have been moved or belong to its next start.
-          if (this.#state.isOver) throw new ArchiveProblem("the archiver has stopped");
-          options.onEpoch(epoch);
-        },
+        saveEpoch: (epoch) =>
+          options.onEpoch(epoch, () => {
+            // A request may return after the stop, when the files have been moved or belong to the next start.
+            if (this.#state.isOver) throw new ArchiveProblem("the archiver has stopped");
+          }),
         onAcquired: ({ exclusiveMs }, begun) =>
           this.#ownership.reset(begun?.creator ?? null, exclusiveMs),
         onWritten: (file, sent, isRetry) => {

@@ -70,7 +70,7 @@ export interface WriterDeps {
   /** Whether this member has founded or joined a cluster of several without data. */
   readonly hasJoined?: boolean | undefined;
   /** Stores the member's epoch durably. */
-  readonly saveEpoch: (epoch: Epoch) => void;
+  readonly saveEpoch: (epoch: Epoch) => Promise<void>;
   /** Called when this instance has taken over or begun a timeline. */
   readonly onAcquired: (acquired: Acquired, begun: Timeline | null) => void;
   /** `isRetry` is true if an earlier attempt for the same number had an unknown outcome. */
@@ -130,7 +130,7 @@ export class TimelineWriter {
     // A forced member leaves the choice of the timeline to another member only if that member leads.
     if (this.#mustFork && mayBeAhead) return;
     // Epochs change only while a member is alone, and then it takes over instead.
-    if (!this.#deps.source.isAlone()) this.#save(found.end, found.begun);
+    if (!this.#deps.source.isAlone()) await this.#save(found.end, found.begun);
   }
 
   /**
@@ -153,7 +153,7 @@ export class TimelineWriter {
       return this.#begin("copy", null);
     }
     if (source.isAlone() && !this.isOwner) {
-      this.#save(end, begun, this.#own?.pendingToken ?? this.#deps.archive.randomId());
+      await this.#save(end, begun, this.#own?.pendingToken ?? this.#deps.archive.randomId());
       const acquired = await beginEpoch<never>(this.#deps.archive, instance, end, {
         keepsRevision: true,
         token: this.#own!.pendingToken!,
@@ -166,7 +166,7 @@ export class TimelineWriter {
       end = acquired.end;
       onAcquired(acquired, begun);
     }
-    this.#save(end, begun);
+    await this.#save(end, begun);
     if (relation !== "continues" && othersMayWrite()) throw new NoLeader("the log has a gap");
     if (relation !== "continues") return this.#begin("gap", end);
     this.position = end;
@@ -409,9 +409,10 @@ export class TimelineWriter {
     // A leader that was paused during its search may have been replaced, and its successor has the log.
     if (!source.isAlone() && !source.leads()) return false;
     if (!(await archive.createTimeline(timeline, begun))) return false;
-    this.position = startOfTimeline(timeline, begun);
+    const start = startOfTimeline(timeline, begun);
+    await this.#save(start, begun);
+    this.position = start;
     this.isOwner = source.isAlone();
-    this.#save(this.position, begun);
     onAcquired({ end: this.position, exclusiveMs: Number.NEGATIVE_INFINITY }, begun);
     return true;
   }
@@ -427,7 +428,11 @@ export class TimelineWriter {
     return hasChanges(source, isSameLog ? entry.index : 0, last);
   }
 
-  #save({ timeline, epoch }: Position, begun: Timeline | null, pendingToken?: string): void {
+  async #save(
+    { timeline, epoch }: Position,
+    begun: Timeline | null,
+    pendingToken?: string,
+  ): Promise<void> {
     const own = this.#own;
     const isSame = own?.timeline === timeline;
     const timelineId = begun?.id ?? (isSame ? own.timelineId : undefined);
@@ -439,7 +444,7 @@ export class TimelineWriter {
     if (isUnchanged && !this.#mustFork) return;
     this.#mustFork = false;
     this.#own = { timeline, epoch, timelineId, pendingToken };
-    this.#deps.saveEpoch(this.#own);
+    await this.#deps.saveEpoch(this.#own);
   }
 
   #identityOf({ index, term, data }: Entry): EntryIdentity {

@@ -142,7 +142,7 @@ export class BunDisk implements Disk {
     return attempt("list", path, () => fs.readdirSync(path).sort());
   }
 
-  makeDirectory(path: string): void {
+  makeDirectory(path: string, { withoutSync = false } = {}): void {
     this.#observer?.beforeNameChange?.(path);
     const whole = resolve(path);
     const options = { recursive: true, mode: DIRECTORY_MODE } as const;
@@ -152,6 +152,7 @@ export class BunDisk implements Disk {
     if (this.#keepsOwners) {
       for (const each of made) attempt("chown", each, () => giveDirectoryAway(each, this.#model));
     }
+    if (withoutSync) return;
     for (const each of made.toReversed()) this.syncDirectory(dirname(each));
   }
 

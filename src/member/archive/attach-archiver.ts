@@ -13,7 +13,7 @@ import type { StateFeed } from "../../server/index.ts";
 import { hexId } from "../../state/cluster/index.ts";
 import { clearMarker, readMarkers, setMarker } from "../data/markers.ts";
 import type { ArchivedStart } from "../data/take-over.ts";
-import { readEpoch, writeEpoch } from "./epoch-file.ts";
+import { readEpoch, writeEpoch, writeEpochInBackground } from "./epoch-file.ts";
 import { flushArchive } from "./flush-archive.ts";
 import { standBy } from "./stand-by.ts";
 
@@ -79,8 +79,6 @@ export function attachArchiver(options: AttachOptions): AttachedArchiver {
   const hasPromised = start.started !== undefined && stored?.needsArchive === true;
   const keepsNeedingArchive =
     needsArchive && (start.instance.isSynced || options.isInMemory || hasPromised);
-  const save = (epoch: Epoch, isNeeded: boolean): void =>
-    writeEpoch(disk, memberDirectory, { ...epoch, needsArchive: isNeeded });
   // The member may acknowledge writes and restart before it reaches the store. A takeover would discard those writes.
   if (start.mustFork === true) setMarker(dataDirectory, "isForkPending", disk);
   if (start.hasJoined === true) setMarker(dataDirectory, "hasJoined", disk);
@@ -127,8 +125,13 @@ export function attachArchiver(options: AttachOptions): AttachedArchiver {
     mustFork: markers.isForkPending,
     hasJoined: markers.hasJoined,
     // After --archive-sync is turned off, the archive's promise holds until the takeover withdraws it.
-    onEpoch: (epoch) => {
-      save(epoch, epoch.pendingToken === undefined ? keepsNeedingArchive : needsTakeover);
+    onEpoch: async (epoch, checkActive) => {
+      const isNeeded = epoch.pendingToken === undefined ? keepsNeedingArchive : needsTakeover;
+      const next = { ...epoch, needsArchive: isNeeded };
+      checkActive();
+      // A single member has no heartbeats to miss, and must not serve before its takeover is recorded.
+      if (feed.isAlone()) writeEpoch(disk, memberDirectory, next);
+      else await writeEpochInBackground(disk, memberDirectory, next, checkActive);
       clearMarker(dataDirectory, "isForkPending", disk);
     },
     onDiskFailure: options.exit,
@@ -141,7 +144,7 @@ export function attachArchiver(options: AttachOptions): AttachedArchiver {
   });
   // The flag must be on the disk before the archive relies on it.
   if (start.epoch !== null && start.started === undefined && needsArchive) {
-    save(start.epoch, true);
+    writeEpoch(disk, memberDirectory, { ...start.epoch, needsArchive });
   }
   feed.keepFor(archiver, start.instance.isSynced);
   feed.fenceBy(archiver, {

@@ -4,7 +4,7 @@
  */
 import * as z from "zod/mini";
 import type { Disk } from "../../io/index.ts";
-import { readJsonFile, writeJsonFile } from "../data/json-file.ts";
+import { readJsonFile, writeJsonFile, writeJsonFileInBackground } from "../data/json-file.ts";
 
 export const EPOCH_FILE = "archive.json";
 
@@ -30,6 +30,15 @@ export function readEpoch(disk: Disk, memberDirectory: string): StoredEpoch | nu
 
 export function writeEpoch(disk: Disk, memberDirectory: string, epoch: StoredEpoch): void {
   writeJsonFile(disk, memberDirectory, EPOCH_FILE, epoch);
+}
+
+export function writeEpochInBackground(
+  disk: Disk,
+  memberDirectory: string,
+  epoch: StoredEpoch,
+  checkActive: () => void,
+): Promise<void> {
+  return writeJsonFileInBackground(disk, memberDirectory, EPOCH_FILE, epoch, checkActive);
 }
 
 /** Returns whether the previous run has promised to wait for the archive. In 0.2.0, every restored member did. */

@@ -25,7 +25,7 @@ export class FencedDisk {
       space: disk.space,
       isMountOrLink: (path) => disk.isMountOrLink(path),
       list: (path) => disk.list(path),
-      makeDirectory: (path) => use().makeDirectory(path),
+      makeDirectory: (path, options) => use().makeDirectory(path, options),
       rename: (from, to) => use().rename(from, to),
       exchange: (one, other) => use().exchange(one, other),
       remove: (path) => use().remove(path),

@@ -3,7 +3,7 @@ import type * as z from "zod/mini";
 import { utf8, utf8Text } from "../../base/bytes.ts";
 import { jsonText } from "../../base/json-ids.ts";
 import { parseStored } from "../../base/stored-json.ts";
-import type { Disk } from "../../io/index.ts";
+import { type Disk, type DiskFile, synced } from "../../io/index.ts";
 
 /** Returns null if there is no such file. Throws DiskError, NewerFormat. */
 export function readJsonFile<Value>(
@@ -28,15 +28,41 @@ export function writeJsonFile(disk: Disk, directory: string, name: string, value
   const path = `${directory}/${name}`;
   const file = disk.open(`${path}.next`, { create: true });
   try {
-    const bytes = utf8(jsonText(value));
-    file.truncate(bytes.length);
-    file.writeAt(bytes, 0, bytes.length, 0);
+    writeJson(file, value);
     file.syncNow();
   } finally {
     file.close();
   }
   disk.rename(`${path}.next`, path);
   disk.syncDirectory(directory);
+}
+
+/** Like `writeJsonFile`, with the syncs on another thread. `checkActive` throws to abort. */
+export async function writeJsonFileInBackground(
+  disk: Disk,
+  directory: string,
+  name: string,
+  value: object,
+  checkActive: () => void,
+): Promise<void> {
+  const path = `${directory}/${name}`;
+  const file = disk.open(`${path}.next`, { create: true });
+  try {
+    writeJson(file, value);
+    await synced((done) => file.sync(done));
+  } finally {
+    file.close();
+  }
+  checkActive();
+  disk.rename(`${path}.next`, path);
+  await synced((done) => disk.syncDirectoryInBackground(directory, done));
+  checkActive();
+}
+
+function writeJson(file: DiskFile, value: object): void {
+  const bytes = utf8(jsonText(value));
+  file.truncate(bytes.length);
+  file.writeAt(bytes, 0, bytes.length, 0);
 }
 
 /** Removes a file durably. Returns false if there was none. */

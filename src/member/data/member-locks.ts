@@ -27,7 +27,7 @@ export class MemberLocks {
       space: disk.space,
       isMountOrLink: (path) => disk.isMountOrLink(path),
       list: (path) => disk.list(path),
-      makeDirectory: (path) => disk.makeDirectory(path),
+      makeDirectory: (path, options) => disk.makeDirectory(path, options),
       rename: (from, to) => disk.rename(from, to),
       exchange: (one, other) => disk.exchange(one, other),
       remove: (path) => disk.remove(path),

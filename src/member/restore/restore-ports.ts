@@ -6,6 +6,7 @@ import {
   restoreDatabase,
   storeImage,
 } from "../../archive/index.ts";
+import { scratchDisk } from "../../io/index.ts";
 import type { Member, RestoreArchive, RestorePorts } from "../../server/index.ts";
 
 /** Limits for reading the archive in the member's own process. */
@@ -18,7 +19,9 @@ export function restorePorts(
   restoreInChild?: RestoreArchive["restore"],
 ): RestorePorts {
   const { clusterId } = member;
-  const { disk, clock, random } = member.options;
+  const { clock, random } = member.options;
+  // The last commit of an image syncs the whole file in the background.
+  const disk = scratchDisk(member.options.disk);
   const nextTurn = (): Promise<void> => new Promise((resolve) => clock.soon(resolve));
   const build: RestorePorts["buildImage"] = (request) =>
     buildImage({ ...request, disk, pacing: { nextTurn }, hashSeed: random.uint32() });

@@ -2,7 +2,14 @@
 import { byteSizeText } from "../../base/byte-size.ts";
 import { equalBytes } from "../../base/bytes.ts";
 import { parentDirectory } from "../../base/directory-path.ts";
-import { type Allocate, attempt, type Disk, DiskError, type DiskFile } from "../../io/index.ts";
+import {
+  type Allocate,
+  attempt,
+  type Disk,
+  DiskError,
+  type DiskFile,
+  synced,
+} from "../../io/index.ts";
 import { DEFAULT_SEGMENT_BYTES } from "../../wal/index.ts";
 
 /** Bytes between two syncs, so that the last sync is short and does not delay those of the log. */
@@ -96,9 +103,7 @@ export class StagedFile {
 
   /** Like `finish`, but returns a promise that rejects with the DiskError. */
   finished(): Promise<void> {
-    return new Promise((resolve, reject) => {
-      this.finish((error) => (error === null ? resolve() : reject(error)));
-    });
+    return synced((done) => this.finish(done));
   }
 
   /** Closes the file once no sync is running, because its descriptor could otherwise be reused during the sync. */

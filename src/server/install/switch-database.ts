@@ -1,6 +1,6 @@
 /** Replaces the database file of a member. */
 import { parentDirectory } from "../../base/directory-path.ts";
-import type { Disk } from "../../io/index.ts";
+import type { Disk, DiskError } from "../../io/index.ts";
 
 export interface SwitchOptions {
   /** Keeps the checkpoint of the key index, which is safe if it was built from an intact state of the same history. */
@@ -28,4 +28,18 @@ export function switchDatabase(
   releaseOld?.();
   disk.rename(path, databasePath);
   disk.syncDirectory(directory);
+}
+
+/**
+ * Like `switchDatabase` with `keepsIndex`, for a running member. It must not write to the new file before `done` is
+ * called.
+ */
+export function switchDatabaseInBackground(
+  disk: Disk,
+  path: string,
+  databasePath: string,
+  done: (error: DiskError | null) => void,
+): void {
+  disk.rename(path, databasePath);
+  disk.syncDirectoryInBackground(parentDirectory(databasePath), done);
 }

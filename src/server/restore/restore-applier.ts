@@ -3,9 +3,11 @@
  *
  * The image adopts the cluster's state in one commit, and is then renamed to the database's name.
  * After a crash before the rename, the log is replayed up to the entry and both steps are repeated.
+ * Raft and reads continue during the syncs, but no other entry is applied.
  * A member without a usable image fetches the database of a peer, as in a repair.
  */
 
+import type { Steps } from "../../base/budget.ts";
 import {
   type Database,
   DatabaseDamage,
@@ -22,7 +24,7 @@ import {
   type RestoreRequest,
 } from "../../state/machine/index.ts";
 import { MissedRestore } from "../corruption/corruption-guard.ts";
-import { switchDatabase } from "../install/switch-database.ts";
+import { switchDatabaseInBackground } from "../install/switch-database.ts";
 import type { StateReplacement } from "../snapshots/state-replacement.ts";
 import type { LoadedImage, RestoreImages } from "./restore-images.ts";
 
@@ -50,6 +52,8 @@ export class RestoreApplier {
   /** Called after each restore, before any other entry is applied. */
   onRestored: (request: RestoreRequest, restored: LastRestore) => void = () => {};
   readonly #parts: RestoreApplierParts;
+  /** The image that is becoming the database. Each step ends with a wait for the disk. */
+  #installation: { readonly image: LoadedImage; readonly steps: Steps<LastRestore> } | null = null;
   #isStopped = false;
 
   constructor(parts: RestoreApplierParts) {
@@ -58,27 +62,11 @@ export class RestoreApplier {
 
   /** Returns false if the entry must be applied again once `isWaiting` is false. */
   apply(entry: Entry, request: RestoreRequest): boolean {
-    const { images, log, database, commit, clock, logger, reply } = this.#parts;
-    const image = images.loaded(request.id);
-    if (image === null || database.isCommitting()) {
-      this.isWaiting = true;
-      if (image !== null) commit(() => this.#resume());
-      else {
-        images.load(request.id).then(
-          () => this.#resume(),
-          (error) => this.#fail(error),
-        );
-      }
-      return false;
-    }
-    let restored: LastRestore;
-    try {
-      restored = this.#install(image, entry, request);
-    } catch (error) {
-      this.isWaiting = true;
-      this.#fail(error);
-      return false;
-    }
+    const { log, commit, clock, logger, reply } = this.#parts;
+    this.isWaiting = true;
+    const restored = this.#step(entry, request);
+    if (restored === null) return false;
+    this.isWaiting = false;
     log.setBaseIndex(entry.index);
     this.onRestored(request, restored);
     // Raft can offer the restored state as a snapshot after the next commit.
@@ -96,16 +84,64 @@ export class RestoreApplier {
     return true;
   }
 
-  stop(): void {
-    this.#isStopped = true;
+  /** Ends an unfinished installation, because a received snapshot or the next start takes its place. */
+  cancel(): void {
+    if (this.#installation === null) return;
+    const { database, loading } = this.#installation.image;
+    this.#installation = null;
+    this.isWaiting = false;
+    loading.rows.discard();
+    database.abandon(new Error("the restore was interrupted"), () => {});
   }
 
-  #install(image: LoadedImage, entry: Entry, request: RestoreRequest): LastRestore {
-    const { images, replacement, database, disk, databasePath } = this.#parts;
+  stop(): void {
+    this.#isStopped = true;
+    this.cancel();
+  }
+
+  /** Returns null unless this step has completed the restore. */
+  #step(entry: Entry, request: RestoreRequest): LastRestore | null {
+    const { images } = this.#parts;
+    if (this.#installation === null) {
+      const image = images.loaded(request.id);
+      if (image === null) {
+        images.load(request.id).then(
+          () => this.#resume(),
+          (error) => this.#fail(error),
+        );
+        return null;
+      }
+      images.release();
+      this.#installation = { image, steps: this.#install(image, entry, request) };
+    }
+    try {
+      const step = this.#installation.steps.next();
+      return step.done ? step.value : null;
+    } catch (error) {
+      this.#fail(error);
+      return null;
+    }
+  }
+
+  *#install(image: LoadedImage, entry: Entry, request: RestoreRequest): Steps<LastRestore> {
+    const { images, replacement, database, disk, databasePath, clock, commit } = this.#parts;
+    const resume = (): void => {
+      if (this.#installation?.image === image) this.#resume();
+    };
+    // A disk may complete a sync before the step has ended.
+    const onSynced = (error: DiskError | null = null): void => {
+      if (error === null) clock.soon(resume);
+      else this.#fail(error);
+    };
     const restored = adoptImage(image.database, database, entry, request);
-    image.database.commitToBothMetasNow();
-    switchDatabase(disk, images.path(image.id), databasePath, { keepsIndex: true });
-    images.release();
+    // The new state must survive the loss of either meta page.
+    for (let page = 0; page < 2; page++) {
+      image.database.forceNextCommit();
+      yield image.database.commit(onSynced);
+    }
+    yield switchDatabaseInBackground(disk, images.path(image.id), databasePath, onSynced);
+    while (database.isCommitting()) yield commit(resume);
+    this.#installation = null;
     image.loading.rows.raiseTo(restored.revision);
     replacement.replaceNow(image.database, image.loading, request.withUsers);
     return restored;

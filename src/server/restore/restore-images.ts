@@ -8,7 +8,7 @@
  */
 import { beforeEachStep, type Steps } from "../../base/budget.ts";
 import { Database } from "../../database/index.ts";
-import { type Disk, DiskError, type Pacing, paced } from "../../io/index.ts";
+import { type Disk, DiskError, type Pacing, paced, synced } from "../../io/index.ts";
 import { MissedRestore } from "../corruption/corruption-guard.ts";
 import { removeStaged } from "../install/staged-file.ts";
 import { verifyDatabase } from "../install/verify-database.ts";
@@ -81,7 +81,8 @@ export class RestoreImages {
     const verified = await this.#run(verifyDatabase(disk, this.partPath(id)), check);
     if (typeof verified === "string") throw new Error(verified);
     disk.rename(this.partPath(id), this.path(id));
-    disk.syncDirectory(directory);
+    await synced((done) => disk.syncDirectoryInBackground(directory, done));
+    check();
     return this.load(id, check);
   }
 
@@ -93,8 +94,10 @@ export class RestoreImages {
     const file = disk.open(path);
     let loading: Loading | null = null;
     try {
+      // A killed process may have left a commit that is not durable.
+      await synced((done) => file.sync(done));
       if (!file.tryLock()) throw new DiskError("lock", path, "", "locked by another process");
-      const opening = Database.openSteps({ file, pageCacheBytes, onFailure });
+      const opening = Database.openSteps({ file, isSynced: true, pageCacheBytes, onFailure });
       const database = await this.#run(opening, check);
       loading = replacement.loadingOf(database);
       await this.#run(loadAll(loading), check);
@@ -108,7 +111,7 @@ export class RestoreImages {
     }
   }
 
-  /** Forgets the loaded image, which has become the database. */
+  /** Forgets the loaded image, which the caller makes the database. */
   release(): void {
     this.#loaded = null;
   }

@@ -218,15 +218,20 @@ class Arriving implements SnapshotSink {
       return;
     }
     this.#state = "finishing";
+    const isGood = (): boolean => this.#state === "finishing" && this.#problem === null;
+    const end = (error: DiskError | null): void => {
+      this.#problem ??= error?.message ?? null;
+      const accepted = isGood();
+      if (accepted) this.#offer();
+      else this.abandon(this.#problem ?? "the member is stopping");
+      done(accepted);
+    };
     // The disk writes the rest of the file while the check reads it from the system's cache.
     let pending = 2;
     const conclude = (): void => {
       if (--pending > 0) return;
-      if (this.#state === "finishing" && this.#problem === null) this.#keep();
-      const accepted = this.#state === "finishing" && this.#problem === null;
-      if (accepted) this.#offer();
-      else this.abandon(this.#problem ?? "the member is stopping");
-      done(accepted);
+      if (isGood()) this.#keep(end);
+      else end(null);
     };
     this.#file.finish((error) => {
       this.#problem ??= error?.message ?? null;
@@ -330,16 +335,12 @@ class Arriving implements SnapshotSink {
   }
 
   /** Renames the file to its final name, durably. */
-  #keep(): void {
+  #keep(done: (error: DiskError | null) => void): void {
     const { files } = this.#parts;
     const path = files.pathOf(this.#transfer.message.snapshot.index);
-    try {
-      files.disk.rename(this.#path, path);
-      files.disk.syncDirectory(files.directory);
-    } catch (error) {
-      if (!(error instanceof DiskError)) throw error;
-      this.#problem = error.message;
-    }
+    const error = attempt(() => files.disk.rename(this.#path, path));
+    if (error === null) files.disk.syncDirectoryInBackground(files.directory, done);
+    else done(error);
   }
 
   #offer(): void {

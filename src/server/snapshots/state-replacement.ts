@@ -38,7 +38,7 @@ import type { AuthStore } from "../../state/auth/index.ts";
 import type { Alarms, Membership } from "../../state/cluster/index.ts";
 import type { LeaseLoader, Lessor } from "../../state/lease/index.ts";
 import type { StateMachine } from "../../state/machine/index.ts";
-import { switchDatabase } from "../install/switch-database.ts";
+import { switchDatabaseInBackground } from "../install/switch-database.ts";
 import type { MemoryGuard } from "../memory/memory-guard.ts";
 import type { ReceivedSnapshots } from "./received-snapshots.ts";
 
@@ -161,13 +161,16 @@ export class StateReplacement {
   }
 
   #start(): void {
-    const { clock, logger, stateMachine, background, memory, onTooLarge } = this.#parts;
+    const { clock, logger, stateMachine } = this.#parts;
     const { metadata } = this.#installations[0]!;
     this.#startMs = clock.monotonicMs();
     logger.info("applying snapshot", indexFields(stateMachine.appliedIndex(), metadata));
-    const file = this.#orFail(() => this.#open(metadata));
-    if (file === null) return;
-    const steps = this.#load(file, metadata.index);
+    this.#orFail(() => this.#open(metadata));
+  }
+
+  #startLoading(index: number): void {
+    const { background, memory, onTooLarge } = this.#parts;
+    const steps = this.#load(index);
     background.add(() => {
       if (this.#stopped) return false;
       if (onTooLarge !== undefined && memory.isExhausted()) {
@@ -181,10 +184,13 @@ export class StateReplacement {
   }
 
   /** Does step 1 and opens the new file. */
-  #open(metadata: SnapshotMetadata): DiskFile {
-    const { files, databasePath } = this.#parts;
+  #open({ index }: SnapshotMetadata): void {
+    const { files, databasePath, onDiskFailure } = this.#parts;
     const { disk } = files;
-    switchDatabase(disk, files.pathOf(metadata.index), databasePath, { keepsIndex: true });
+    switchDatabaseInBackground(disk, files.pathOf(index), databasePath, (error) => {
+      if (error !== null) onDiskFailure(error);
+      else if (!this.#stopped) this.#startLoading(index);
+    });
     const file = disk.open(databasePath);
     if (!file.tryLock()) {
       throw new DiskError(
@@ -195,13 +201,17 @@ export class StateReplacement {
       );
     }
     this.#opening = file;
-    return file;
   }
 
   /** Does step 2. */
-  *#load(file: DiskFile, index: number): Steps<Loading> {
+  *#load(index: number): Steps<Loading> {
     const { files, databasePath, pageCacheBytes, logger, onDiskFailure } = this.#parts;
-    this.#next = yield* Database.openSteps({ file, pageCacheBytes, onFailure: onDiskFailure });
+    this.#next = yield* Database.openSteps({
+      file: this.#opening!,
+      isSynced: true,
+      pageCacheBytes,
+      onFailure: onDiskFailure,
+    });
     this.#opening = null;
     logger.info("applySnapshot: opened snapshot backend", { path: databasePath });
     const loading = new Loading(this.#parts, this.#next, files.claimLoader(index));

@@ -9,7 +9,7 @@ import { NewerFormat } from "../../base/newer-format.ts";
 import { FIRST_RELEASE, OWN_RELEASE, type Release, releaseWith } from "../../base/releases.ts";
 import { ETCD_VERSION } from "../../base/version.ts";
 import { DatabaseImage } from "../../database/index.ts";
-import type { Disk } from "../../io/index.ts";
+import type { Disk, DiskError } from "../../io/index.ts";
 import type { Entry } from "../../raft/index.ts";
 import { neededRelease } from "../../state/cluster/index.ts";
 import { kindOf } from "../../state/machine/index.ts";
@@ -55,7 +55,12 @@ export function releaseFor(entries: readonly Entry[]): Release {
  * Makes the first release refuse this data. Called before a state is stored that it would misread
  * as its own. Throws DiskError.
  */
-export function keepOutFirstRelease(disk: Disk, walDirectory: string, needed: Release): void {
+export function keepOutFirstRelease(
+  disk: Disk,
+  walDirectory: string,
+  needed: Release,
+  onSynced?: (error: DiskError | null) => void,
+): void {
   if (needed.newestCommand <= FIRST_RELEASE.newestCommand) return;
-  refuseFirstRelease(disk, walDirectory, `needs-cairn-${needed.version}`);
+  refuseFirstRelease(disk, walDirectory, `needs-cairn-${needed.version}`, onSynced);
 }

@@ -15,8 +15,15 @@ export function buildRestores(options: MemberOptions, built: BuiltParts, parts: 
     built.leaseExpiry.onLeasesReplaced();
     auditLog?.restores.applied(request, restored);
   };
-  const catchUp = (): Promise<boolean> =>
-    new Promise((resolve) => built.reads.wait((error) => resolve(error === null)));
+  const catchUp = async (): Promise<boolean> => {
+    for (;;) {
+      const startMs = clock.monotonicMs();
+      if ((await new Promise((resolve) => built.reads.wait(resolve))) === null) return true;
+      // On a slow disk, the syncs of a restore take longer than a read may wait.
+      const hasWaited = clock.monotonicMs() - startMs >= options.electionTimeoutMs;
+      if (!hasWaited || !built.restoreApplier.isWaiting) return false;
+    }
+  };
   const restores = new RestoreCoordinator({
     state,
     images: built.restoreImages,

@@ -4,7 +4,7 @@
 
 import { MemberInstruments } from "../../api/index.ts";
 import { CheckpointFile, type Database, isCorruption } from "../../database/index.ts";
-import { attempt } from "../../io/index.ts";
+import { type DiskError, attempt } from "../../io/index.ts";
 import { WatchHub } from "../../mvcc/watch/index.ts";
 import type { RaftOptions } from "../../raft/index.ts";
 import { RAFT_DEFAULTS } from "../../raft/index.ts";
@@ -113,13 +113,15 @@ function loadState(
   hub = new WatchHub(state.store);
   logger.info("kvstore restored", { "current-rev": state.store.revision() });
   const { neededRelease } = state.membership;
-  neededRelease.onRaise = () => {
-    const error = attempt(() => keepOutFirstRelease(disk, walDirectory, neededRelease.get()));
+  const warn = (error: DiskError | null): void => {
     if (error === null) return;
     logger.warn("failed to mark the data directory as incompatible with older versions", {
       error: error.message,
     });
   };
+  // The sync begins before the commit that stores the new state, which takes two syncs.
+  neededRelease.onRaise = () =>
+    warn(attempt(() => keepOutFirstRelease(disk, walDirectory, neededRelease.get(), warn)));
   neededRelease.onRaise();
   return { ...state, instruments, storage, hub, tokens };
 }

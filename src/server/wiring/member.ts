@@ -486,7 +486,8 @@ export class Member {
   }
 
   #install(metadata: SnapshotMetadata, done: () => void): void {
-    const { reads, stateReplacement } = this.parts;
+    const { reads, stateReplacement, restoreApplier } = this.parts;
+    restoreApplier.cancel();
     stateReplacement.install(metadata, () => {
       this.#updatePeers();
       this.parts.logTrimmer.noteMembers();

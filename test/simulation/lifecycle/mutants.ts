@@ -125,7 +125,7 @@ const SCRIPTED: readonly [name: string, file: string, test: string, ...edits: Ed
     "an image replaces the database before it is committed",
     APPLIER_TEST,
     "a power cut at any step",
-    edit(APPLIER, "image.database.commitToBothMetasNow();", ""),
+    edit(APPLIER, "page < 2", "page < 0"),
   ],
   [
     "an image is removed without a cancellation of its restore",
