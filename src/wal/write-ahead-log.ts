@@ -271,6 +271,10 @@ export class WriteAheadLog {
     return this.#segments.bytes;
   }
 
+  get latestSegmentPath(): string {
+    return this.#pathOf(this.#segments.latest);
+  }
+
   get latestSegmentBytes(): number {
     return this.#segments.latest.bytes;
   }
@@ -316,7 +320,7 @@ export class WriteAheadLog {
    */
   leaveSegment(path: string, done: () => void): void {
     const isWritable = this.#activity === "idle" || this.#activity === "syncing";
-    if (isWritable && path === this.#pathOf(this.#segments.latest)) this.#forceCut(done);
+    if (isWritable && path === this.latestSegmentPath) this.#forceCut(done);
   }
 
   /** Returns false if the disk has no room for another segment. */
@@ -433,6 +437,7 @@ export class WriteAheadLog {
       return;
     }
     this.#activity = "idle";
+    const followsCut = !this.#isNameSynced;
     this.#isNameSynced = true;
     this.#count.syncCount++;
     this.#syncedIndex = this.#writer.chain.previous.lastIndex;
@@ -444,7 +449,8 @@ export class WriteAheadLog {
     // Waiting entries are written first, so that the disk syncs them while the callbacks run.
     this.#pump();
     while (this.#synced.length > 0) this.#synced.shift()!();
-    if (this.#activity === "idle" || this.#activity === "syncing") {
+    // A log that was cut to make it smaller must not prepare another segment at once.
+    if (!followsCut && (this.#activity === "idle" || this.#activity === "syncing")) {
       this.#next.advance(this.#writer.chain.offset);
     }
   };

@@ -1,12 +1,6 @@
 /** Connects an archiver with an opened member. The simulator uses the same wiring. */
 import { EtcdError, GrpcCode } from "../../api/index.ts";
-import {
-  Archiver,
-  type ArchiverOptions,
-  type Epoch,
-  Standby,
-  type TakenOver,
-} from "../../archive/index.ts";
+import { Archiver, type ArchiverOptions, Standby, type TakenOver } from "../../archive/index.ts";
 import { type Disk, pause } from "../../io/index.ts";
 import { ForkedHistory } from "../../raft/index.ts";
 import type { StateFeed } from "../../server/index.ts";

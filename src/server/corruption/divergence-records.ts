@@ -34,7 +34,7 @@ export class DivergenceRecords {
     return [...this.#indexes.keys()].sort((a, b) => (a < b ? -1 : 1));
   }
 
-  /** If the file cannot be created or a crash loses it, the first comparison after a restart finds the divergence again. */
+  /** If the file is missing or lost, the first comparison after a restart finds the divergence again. */
   add(peer: bigint, index: number): void {
     this.#indexes.set(peer, index);
     this.#change(peer, (path) => this.#disk.open(path, { create: true }).close());

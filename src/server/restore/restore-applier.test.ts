@@ -61,12 +61,9 @@ test.each([0, 1])("the restored state survives the loss of meta page %d", async 
   const { world, id } = await prepare();
   const { disk, clock, member } = world;
   const { databasePath } = member.state.storage;
-  const { restoreImages } = member.parts;
-  const release = restoreImages.release.bind(restoreImages);
   let installed = new Uint8Array();
-  restoreImages.release = () => {
+  member.parts.restoreApplier.onRestored = () => {
     installed = disk.contents(databasePath).slice();
-    release();
   };
   await request(world, { action: "commit", id, withUsers: false });
   clock.forgetAll();

@@ -91,7 +91,7 @@ test("a member that has never served rejects all reads during its first snapshot
 });
 
 test("a restore on slow disks blocks no member, and keeps the leader", () => {
-  simulate({ size: 3 }, async (cluster) => {
+  simulate({ size: 3, diskMib: 200 }, async (cluster) => {
     await cluster.ready();
     await write(cluster, 3);
     const term = cluster.leader.member.node.term();
@@ -100,6 +100,34 @@ test("a restore on slow disks blocks no member, and keeps the leader", () => {
     expect(await restore(cluster)).toBe("done");
     expect(cluster.instances.flatMap(({ disk }) => disk.blockingSyncs)).toEqual([]);
     expect(cluster.leader.member.node.term()).toBe(term);
+  });
+});
+
+test.each([1, 5])("a snapshot replaces a restore that waits for its sync number %d", (number) => {
+  simulate({ size: 3, diskMib: 200, flags }, async (cluster) => {
+    await cluster.ready();
+    await write(cluster, 2);
+    const [{ disk, member }] = cluster.followers;
+    const { restoreApplier } = member.parts;
+    let syncs = 0;
+    const hold = (done) => (restoreApplier.isWaiting && ++syncs === number ? () => {} : done);
+    const [syncFile, syncDirectory] = [disk.startSync, disk.syncDirectoryInBackground];
+    disk.startSync = (inode, path, done) =>
+      syncFile.call(disk, inode, path, path.endsWith(".image") ? hold(done) : done);
+    disk.syncDirectoryInBackground = (path, done) =>
+      syncDirectory.call(disk, path, path.endsWith("snap") ? hold(done) : done);
+    expect(await restore(cluster)).toBe("done");
+    // The member misses entries that the leader then no longer sends.
+    const { loop } = member.parts;
+    loop.receive = () => {};
+    await write(cluster, 3, 10);
+    const { node } = cluster.leader.member;
+    node.storage.setBaseIndex(node.appliedIndex());
+    expect(restoreApplier.isWaiting).toBe(true);
+    delete loop.receive;
+    await cluster.until("the snapshot", () => member.node.appliedIndex() === node.appliedIndex());
+    await write(cluster, 1);
+    await cluster.check();
   });
 });
 
