@@ -14,6 +14,8 @@ export interface Disk {
   exists(path: string): boolean;
   /** Like `exists`, but on another thread, for periodic checks. Undefined for a disk that cannot hang. */
   readonly existsInBackground: ((path: string) => Promise<boolean>) | undefined;
+  /** See `whenResponsive`. Undefined for a disk that cannot hang. */
+  readonly probe: ((path: string, access: DiskAccess, done: () => void) => void) | undefined;
   isDirectory(path: string): boolean;
   /** Returns whether the path is a mount point or a symbolic link. */
   isMountOrLink(path: string): boolean;
@@ -37,6 +39,23 @@ export interface Disk {
   syncDirectory(path: string): void;
   /** Like `syncDirectory`, on another thread. A leader that waited for a slow disk would miss its heartbeats. */
   syncDirectoryInBackground(path: string, done: (error: DiskError | null) => void): void;
+}
+
+export type DiskAccess = "read" | "write";
+
+/**
+ * Calls `run` once another thread has found that this access to each of the files does not hang. Work that a timer
+ * starts waits for that, so that an idle member keeps serving on a frozen or hung disk.
+ */
+export function whenResponsive(
+  disk: Disk,
+  paths: readonly string[],
+  access: DiskAccess,
+  run: () => void,
+): void {
+  const [path, ...others] = paths;
+  if (path === undefined || disk.probe === undefined) run();
+  else disk.probe(path, access, () => whenResponsive(disk, others, access, run));
 }
 
 export interface OpenOptions {

@@ -13,7 +13,7 @@ export {
   removeTree,
 } from "./directories.ts";
 export type { Disk, DiskFile, OpenOptions } from "./disk.ts";
-export { type Allocate, DiskError, isNoSpace, preallocate } from "./disk.ts";
+export { type Allocate, DiskError, isNoSpace, preallocate, whenResponsive } from "./disk.ts";
 export {
   type DiskSpace,
   type SpaceMeter,

@@ -24,6 +24,7 @@ function refuse(operation: string, path: string, code: keyof typeof TEXTS): neve
 
 export class MemoryDisk implements Disk {
   readonly existsInBackground: undefined;
+  readonly probe: undefined;
   readonly #nodes = new Map<string, Content | typeof DIRECTORY>();
 
   open(path: string, options: OpenOptions = {}): DiskFile {

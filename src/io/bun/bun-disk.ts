@@ -13,6 +13,7 @@ import { libc } from "./libc.ts";
 import { isMountOrLink } from "./mount-or-link.ts";
 import { inheritPermissions } from "./permissions.ts";
 import { platformFiles } from "./platform/own-platform.ts";
+import { probeDisk } from "./probe-disk.ts";
 
 const FILE_MODE = 0o600;
 const DIRECTORY_MODE = 0o700;
@@ -125,6 +126,8 @@ export class BunDisk implements Disk {
   }
 
   readonly existsInBackground = (path: string): Promise<boolean> => fs.promises.exists(path);
+
+  readonly probe: Disk["probe"] = probeDisk;
 
   isDirectory(path: string): boolean {
     return fs.statSync(path, { throwIfNoEntry: false })?.isDirectory() ?? false;

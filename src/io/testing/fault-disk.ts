@@ -57,6 +57,7 @@ interface OutstandingSync {
 
 export class FaultDisk implements Disk {
   readonly existsInBackground: undefined;
+  readonly probe: undefined;
   /** Whether a sync or a background truncation completes within the call or when `step` is called. */
   syncMode: "immediate" | "step" = "immediate";
   /** False makes it a file system that cannot exchange two names. */

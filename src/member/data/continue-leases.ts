@@ -42,10 +42,12 @@ function restoreExpiries({ state, node, options }: Member, isRestart: boolean): 
   const { clock, disk, dataDirectory } = options;
   const expiries = new LeaseExpiries({
     disk,
+    clock,
     path: `${dataDirectory}/member/lease-expiries`,
     term: node.term(),
   });
   lessor.onStart = (id, ttlSeconds) => expiries.record(id, clock.wallMs() + ttlSeconds * 1000);
+  lessor.whenRecorded = (done) => expiries.whenRecorded(done);
   const { onRevoke } = lessor;
   lessor.onRevoke = (id) => {
     expiries.forget(id);

@@ -20,6 +20,7 @@ export class FencedDisk {
       open: (path, options) => this.#track(use().open(path, options)),
       exists: (path) => disk.exists(path),
       existsInBackground: disk.existsInBackground,
+      probe: disk.probe,
       isDirectory: (path) => disk.isDirectory(path),
       freeBytes: (directory) => disk.freeBytes(directory),
       space: disk.space,

@@ -1,5 +1,6 @@
 import { expect, spyOn, test } from "bun:test";
 import { DiskError, MemoryDisk } from "../../io/index.ts";
+import { SimClock } from "../../io/testing/sim-clock.ts";
 import { LeaseExpiries } from "./lease-expiries.ts";
 
 const path = "/data/expiries";
@@ -10,7 +11,8 @@ function newDisk() {
   return disk;
 }
 
-const inTerm = (disk, term) => new LeaseExpiries({ disk, path, term });
+const inTerm = (disk, term, clock = new SimClock()) =>
+  new LeaseExpiries({ disk, clock, path, term });
 
 test("the latest times count in the next term, but not after another member has run", () => {
   const disk = newDisk();
@@ -46,4 +48,24 @@ test("after a failed write, no outdated time remains", () => {
   });
   expiries.record(1n, 2000);
   expect(inTerm(disk, 2).read().size).toBe(0);
+});
+
+test("a renewal is written before it is acknowledged, unless the disk hangs", () => {
+  const [disk, clock, probes, storedAtAcknowledgement] = [newDisk(), new SimClock(), [], []];
+  disk.probe = (_path, _access, done) => probes.push(done);
+  const expiries = inTerm(disk, 1, clock);
+  const stored = () => inTerm(disk, 2).read().get(1n);
+  const renew = (ms) => {
+    expiries.record(1n, ms);
+    expiries.whenRecorded(() => storedAtAcknowledgement.push(stored()));
+  };
+  renew(10);
+  renew(20);
+  probes.pop()();
+  renew(30);
+  clock.advance(500);
+  renew(40);
+  expect([storedAtAcknowledgement, probes.length]).toEqual([[10, 20, 20, 20], 1]);
+  probes.pop()();
+  expect(stored()).toBe(40);
 });

@@ -5,14 +5,20 @@
  * Invariants: a time is written before the grant or renewal is acknowledged. It counts only in the term after the one
  * that has written it, because any other member in between may have renewed the lease without this file. The file is
  * not synced: a power failure can lose the last renewals, but it also ends the programs that held those leases.
+ *
+ * The exception is a frozen or hung disk. Renewals are then acknowledged, and written once it responds, because the
+ * alternative is to lose every lease. If the member is killed first, the programs have only the grace of a restart.
  */
-import { type Disk, DiskError, type DiskFile } from "../../io/index.ts";
+import { type Clock, type Disk, DiskError, type DiskFile, whenResponsive } from "../../io/index.ts";
 
 /** A slot has the ID of the lease, the term, and the expiry time in milliseconds since 1970. */
 const SLOT_BYTES = 24;
+/** Maximum time for which renewals wait for the disk. */
+const WAIT_MS_MAX = 500;
 
 export interface ExpiriesParts {
   readonly disk: Disk;
+  readonly clock: Clock;
   readonly path: string;
   readonly term: number;
 }
@@ -23,6 +29,11 @@ export class LeaseExpiries {
   readonly #freeSlots: number[] = [];
   readonly #slot = new Uint8Array(SLOT_BYTES);
   readonly #view = new DataView(this.#slot.buffer);
+  /** Times of the renewals that wait until the disk has responded. */
+  readonly #unwritten = new Map<bigint, number>();
+  #isProbing = false;
+  /** Null unless acknowledgements have to wait. */
+  #waiting: (() => void)[] | null = null;
   #file: DiskFile | null = null;
   #isClosed = false;
 
@@ -53,6 +64,45 @@ export class LeaseExpiries {
   }
 
   record(id: bigint, expiresWallMs: number): void {
+    // The first time of a lease comes with a grant or a start, which use the disk anyway.
+    if (!this.#slots.has(id)) this.#write(id, expiresWallMs);
+    else {
+      this.#unwritten.set(id, expiresWallMs);
+      if (!this.#isProbing) this.#flushWhenResponsive();
+    }
+  }
+
+  /** Calls `done` when the recorded renewals may be acknowledged. */
+  whenRecorded(done: () => void): void {
+    if (this.#waiting === null) done();
+    else this.#waiting.push(done);
+  }
+
+  #flushWhenResponsive(): void {
+    const { disk, path, clock } = this.#parts;
+    const release = (): void => {
+      const waiting = this.#waiting ?? [];
+      this.#waiting = null;
+      for (const done of waiting) done();
+    };
+    this.#isProbing = true;
+    this.#waiting = [];
+    const timer = clock.setTimer(WAIT_MS_MAX, release);
+    whenResponsive(disk, [path], "write", () => {
+      timer.cancel();
+      this.#isProbing = false;
+      this.#flush();
+      release();
+    });
+  }
+
+  #flush(): void {
+    const times = [...this.#unwritten];
+    this.#unwritten.clear();
+    for (const [id, expiresWallMs] of times) this.#write(id, expiresWallMs);
+  }
+
+  #write(id: bigint, expiresWallMs: number): void {
     if (this.#isClosed) return;
     const { disk, path, term } = this.#parts;
     this.#view.setBigInt64(0, id, true);
@@ -71,11 +121,13 @@ export class LeaseExpiries {
 
   /** Lets another lease have the slot of one that has ended. */
   forget(id: bigint): void {
+    this.#unwritten.delete(id);
     const slot = this.#slots.get(id);
     if (this.#slots.delete(id)) this.#freeSlots.push(slot!);
   }
 
   close(): void {
+    this.#flush();
     this.#isClosed = true;
     this.#file?.close();
     this.#file = null;

@@ -22,6 +22,7 @@ export class MemberLocks {
           : disk.open(path, options),
       exists: (path) => disk.exists(path),
       existsInBackground: disk.existsInBackground,
+      probe: disk.probe,
       isDirectory: (path) => disk.isDirectory(path),
       freeBytes: (directory) => disk.freeBytes(directory),
       space: disk.space,

@@ -9,7 +9,14 @@
 import type { ScrubStatistics } from "../../api/index.ts";
 import { budget, type Steps } from "../../base/budget.ts";
 import type { Database, Scrub } from "../../database/index.ts";
-import type { Background, Clock, Logger, Timer } from "../../io/index.ts";
+import {
+  type Background,
+  type Clock,
+  type Disk,
+  type Logger,
+  type Timer,
+  whenResponsive,
+} from "../../io/index.ts";
 import type { LogFinding, WriteAheadLog } from "../../wal/index.ts";
 import type { DatabaseCommitter } from "../background/database-committer.ts";
 
@@ -21,7 +28,9 @@ const REST_MS_MAX = 1000;
 
 export interface ScrubberParts {
   readonly database: Pick<Database, "beginScrub" | "hasManyChangedPages" | "verifyMeta">;
-  readonly wal: Pick<WriteAheadLog, "scrub" | "leaveSegment">;
+  readonly wal: Pick<WriteAheadLog, "scrub" | "leaveSegment" | "latestSegmentPath">;
+  readonly disk: Disk;
+  readonly databasePath: string;
   readonly committer: Pick<DatabaseCommitter, "commit" | "onApplied">;
   readonly background: Background;
   readonly clock: Clock;
@@ -65,8 +74,11 @@ export class Scrubber implements ScrubStatistics {
 
   #continueAfter(delayMs: number): void {
     if (this.#stopped) return;
-    const { clock, background } = this.#parts;
-    this.#timer = clock.setTimer(delayMs, () => background.add(this.#step));
+    const { clock, background, disk, databasePath, wal } = this.#parts;
+    this.#timer = clock.setTimer(delayMs, () => {
+      const path = this.#logPass === "done" ? databasePath : wal.latestSegmentPath;
+      whenResponsive(disk, [path], "read", () => background.add(this.#step));
+    });
   }
 
   readonly #step = (): boolean => {

@@ -76,6 +76,7 @@ export class LeaseRenewer {
    * `renew` is needed.
    */
   renewNow(id: bigint): number {
+    if (this.#parts.lessor.whenRecorded !== null) return -1;
     if (!this.#parts.check.isConfirmed() || !this.#pending.catchUp()) return -1;
     const { seconds, isCheckpointed, hasDeadline } = this.#renewOne(id);
     if (seconds <= 0 || isCheckpointed || hasDeadline) return -1;
@@ -132,7 +133,9 @@ export class LeaseRenewer {
     }
     const results = verdicts.map((verdict) => shortenedSeconds(verdict, overdueSeconds));
     for (const seconds of results) if (seconds > 0) this.renewedCount++;
-    batch.done(results);
+    const { whenRecorded } = this.#parts.lessor;
+    if (whenRecorded === null) batch.done(results);
+    else whenRecorded(() => batch.done(results));
   }
 
   #confirm(batch: Batch): void {

@@ -12,7 +12,14 @@
 import { budget } from "../../base/budget.ts";
 import { CheckpointFile } from "../../database/index.ts";
 import type { Background } from "../../io/index.ts";
-import { type Clock, type Disk, DiskError, type Logger, type Timer } from "../../io/index.ts";
+import {
+  type Clock,
+  type Disk,
+  DiskError,
+  type Logger,
+  type Timer,
+  whenResponsive,
+} from "../../io/index.ts";
 import type { CheckpointExtent, CheckpointWriter, Store } from "../../mvcc/index.ts";
 import { runCommittingTask } from "../background/committing-task.ts";
 import type { DatabaseCommitter } from "../background/database-committer.ts";
@@ -129,10 +136,13 @@ export class Checkpointer {
 
   /** Checks again after this time, even if nothing is applied until then. */
   #wakeIn(ms: number): void {
-    this.#timer ??= this.#parts.clock.setTimer(ms, () => {
-      this.#timer = null;
-      this.onApplied();
-    });
+    const { clock, disk, path } = this.#parts;
+    this.#timer ??= clock.setTimer(ms, () =>
+      whenResponsive(disk, [path], "write", () => {
+        this.#timer = null;
+        this.onApplied();
+      }),
+    );
   }
 
   #write(after: CheckpointExtent | null): void {

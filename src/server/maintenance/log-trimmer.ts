@@ -14,7 +14,14 @@
  */
 import type { HeldSpace, MemberInstruments } from "../../api/index.ts";
 import type { Database } from "../../database/index.ts";
-import { type Clock, type Disk, DiskError, type Logger, type Timer } from "../../io/index.ts";
+import {
+  type Clock,
+  type Disk,
+  DiskError,
+  type Logger,
+  type Timer,
+  whenResponsive,
+} from "../../io/index.ts";
 import { hexId } from "../../state/cluster/index.ts";
 import {
   purgeSnapshotFiles,
@@ -28,6 +35,7 @@ import { type LogHolder, type LogReader, neededAfter } from "../replication/log-
 export interface LogTrimmerParts {
   readonly disk: Disk;
   readonly snapshotDirectory: string;
+  readonly databasePath: string;
   readonly database: Database;
   readonly committer: DatabaseCommitter;
   readonly wal: WriteAheadLog;
@@ -161,15 +169,19 @@ export class LogTrimmer {
   }
 
   #watchLoad(): void {
-    const { wal, clock } = this.#parts;
+    const { wal, clock, disk, databasePath } = this.#parts;
     if (this.#loadTimer !== null || wal.sizeBytes < SNAPSHOT_BYTES_MIN) return;
     const writtenBefore = wal.writtenBytes;
-    this.#loadTimer = clock.setTimer(LOAD_INTERVAL_MS, () => {
+    const review = (): void => {
+      if (this.#stopped) return;
       this.#loadTimer = null;
       const loadBytes = wal.writtenBytes - writtenBefore;
       if (loadBytes * SHRINK_INTERVALS < this.#spareBytes()) this.shrink(() => {});
       else if (loadBytes > 0) this.#watchLoad();
-    });
+    };
+    this.#loadTimer = clock.setTimer(LOAD_INTERVAL_MS, () =>
+      whenResponsive(disk, [databasePath, wal.latestSegmentPath], "write", review),
+    );
   }
 
   #saveSoon(): void {

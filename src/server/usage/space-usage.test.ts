@@ -8,6 +8,7 @@ test("a slow sample does not push out those of the last hour", () => {
   const tasks: BackgroundTask[] = [];
   const usage = new SpaceUsage({
     clock,
+    whenReadable: (run) => run(),
     background: { add: (task: BackgroundTask) => tasks.push(task) } as never,
     store: {
       beginSpaceSample: () => ({ step: () => true, result: () => [] }),

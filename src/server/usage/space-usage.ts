@@ -10,6 +10,8 @@ export interface SpaceUsageParts {
   readonly store: Store;
   readonly background: Background;
   readonly clock: Clock;
+  /** Calls `run` once the disk of the database responds. */
+  readonly whenReadable: (run: () => void) => void;
   /** Returns the space that the keys take, including their history. */
   readonly keyBytes: () => number;
 }
@@ -46,12 +48,14 @@ export class SpaceUsage {
     const isEarly = nowMs < (this.#followed.at(-1)?.atMs ?? -FOLLOW_MS) + FOLLOW_MS;
     if (isEarly || this.#isFollowing) return;
     this.#isFollowing = true;
-    this.read((prefixes) => {
-      this.#isFollowing = false;
-      const byPrefix = new Map(prefixes.map((each) => [each.prefix, each]));
-      this.#followed.push({ atMs: nowMs, byPrefix });
-      if (this.#followed.length > FOLLOWED_MAX) this.#followed.shift();
-    });
+    this.#parts.whenReadable(() =>
+      this.read((prefixes) => {
+        this.#isFollowing = false;
+        const byPrefix = new Map(prefixes.map((each) => [each.prefix, each]));
+        this.#followed.push({ atMs: nowMs, byPrefix });
+        if (this.#followed.length > FOLLOWED_MAX) this.#followed.shift();
+      }),
+    );
   }
 
   /** Returns the space of keys and history that the prefixes do not explain, such as the unused parts of pages. */

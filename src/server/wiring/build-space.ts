@@ -1,5 +1,6 @@
 /** Builds the components that account for the member's space, admit writes and reclaim history. */
 
+import { whenResponsive } from "../../io/index.ts";
 import { UnusedLeases } from "../lease/unused-leases.ts";
 import { DiskGuard } from "../quotas/disk-guard.ts";
 import { DiskRelief } from "../quotas/disk-relief.ts";
@@ -162,6 +163,8 @@ export function buildSpace(
     store,
     background,
     clock,
+    whenReadable: (run) =>
+      whenResponsive(options.disk, [core.state.storage.databasePath], "read", run),
     keyBytes: () => {
       const { liveBytes, historyBytes } = account.use();
       return liveBytes + historyBytes;

@@ -54,6 +54,7 @@ export function buildUpkeep(options: MemberOptions, core: CoreParts, parts: Part
       clusterId,
       configuration: configurationOf(membership.members()),
     }),
+    databasePath: storage.databasePath,
     snapshotDirectory: storage.snapshotDirectory,
     snapshotIndex: storage.snapshotIndex,
     // A log in memory serves no restart, and followers catch up from the entries that raft keeps.
@@ -155,6 +156,8 @@ export function buildUpkeep(options: MemberOptions, core: CoreParts, parts: Part
   parts.add(corruptionChecker);
   const intervalMs = options.scrubIntervalMs ?? 0;
   const scrubber = new Scrubber({
+    disk,
+    databasePath: storage.databasePath,
     database,
     wal,
     committer,

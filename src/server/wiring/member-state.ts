@@ -4,7 +4,7 @@
 
 import { MemberInstruments } from "../../api/index.ts";
 import { CheckpointFile, type Database, isCorruption } from "../../database/index.ts";
-import { type DiskError, attempt } from "../../io/index.ts";
+import { attempt, type DiskError } from "../../io/index.ts";
 import { WatchHub } from "../../mvcc/watch/index.ts";
 import type { RaftOptions } from "../../raft/index.ts";
 import { RAFT_DEFAULTS } from "../../raft/index.ts";

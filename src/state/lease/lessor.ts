@@ -56,6 +56,8 @@ export class Lessor {
   onRevoke: (id: bigint) => void = () => {};
   /** Called on the leader when a lease without a deadline gets its full time, by a grant or a renewal. */
   onStart: (id: bigint, ttlSeconds: number) => void = () => {};
+  /** Set if `onStart` records the times. A renewal is acknowledged only when this calls back. */
+  whenRecorded: ((done: () => void) => void) | null = null;
   /** Earliest deadline in the state that readers see, or Infinity. It changes only at the end of an entry. */
   nextDeadlineMs = Infinity;
   /** Earliest `detachedAt` of any lease, or Infinity. */

@@ -1,0 +1,25 @@
+import { expect, spyOn, test } from "bun:test";
+import { MemberWorld } from "../testing/member-world.ts";
+
+test("an idle member leaves a hung disk alone, and does its maintenance afterwards", () => {
+  const options = { scrubIntervalMs: 30_000, walSegmentBytes: undefined, isCatchupAutomatic: true };
+  const world = new MemberWorld(options).start();
+  for (let i = 0; i < 40; i++) {
+    world.put(`k${i}`, "v".repeat(60_000));
+    world.run();
+  }
+  world.run(5000);
+  const { disk, member } = world;
+  const { wal } = member.state.storage;
+  const [logBytes, passes] = [wal.sizeBytes, member.parts.scrubber.passes];
+  const probes = [];
+  disk.probe = (_path, _access, done) => probes.push(done);
+  const calls = spyOn(disk, "before");
+  world.run(11 * 60_000);
+  expect([calls.mock.calls, probes.length]).toEqual([[], 3]);
+  disk.probe = undefined;
+  for (const done of probes) done();
+  world.run(70_000);
+  expect(wal.sizeBytes).toBeLessThan(logBytes);
+  expect(member.parts.scrubber.passes).toBeGreaterThan(passes);
+});
