@@ -131,7 +131,8 @@ export interface PeerTransport {
   ): void;
   /**
    * Asks another member. `done` gets null if there is no connection, or no answer in time. The
-   * lane is urgent by default, and must be bulk if the request or its response can be large.
+   * lane is urgent by default, and must be bulk if the request or its response can be large. The time during
+   * which responses are arriving on that lane does not count toward the timeout.
    */
   request(
     to: bigint,

@@ -9,13 +9,14 @@
  * of the table checks the deadlines, so that no request needs a timer.
  */
 import { latin1Bytes, latin1Text } from "../../base/bytes.ts";
-import type { PeerAnswer } from "../port.ts";
+import type { Lane, PeerAnswer } from "../port.ts";
 import { BodyReader, FRAME_ANSWER, FRAME_REQUEST, FrameWriter } from "../wire/frame.ts";
 
 export const REQUEST_NAME_MAX = 64;
 
 interface Waiting {
-  readonly deadlineMs: number;
+  deadlineMs: number;
+  readonly lane: Lane;
   readonly done: (answer: PeerAnswer | null) => void;
 }
 
@@ -37,9 +38,9 @@ export class OutstandingRequests {
   }
 
   /** Adds a request, and returns its id. */
-  add(deadlineMs: number, done: (answer: PeerAnswer | null) => void): number {
+  add(deadlineMs: number, done: (answer: PeerAnswer | null) => void, lane: Lane): number {
     this.#lastId = (this.#lastId + 1) >>> 0;
-    this.#waiting.set(this.#lastId, { deadlineMs, done });
+    this.#waiting.set(this.#lastId, { deadlineMs, done, lane });
     return this.#lastId;
   }
 
@@ -49,6 +50,13 @@ export class OutstandingRequests {
     if (waiting === undefined) return;
     this.#waiting.delete(id);
     waiting.done(answer);
+  }
+
+  /** Gives the requests of the bulk lane more time. */
+  extendBulk(ms: number): void {
+    for (const waiting of this.#waiting.values()) {
+      if (waiting.lane === "bulk") waiting.deadlineMs += ms;
+    }
   }
 
   expire(nowMs: number): void {

@@ -92,6 +92,11 @@ export class PeerConnection {
     return this.#isOpen;
   }
 
+  /** Whether part of a frame has arrived. That means progress, because a silent connection is closed. */
+  get isReceiving(): boolean {
+    return this.#reader.hasPartialFrame;
+  }
+
   get queuedBytes(): number {
     return this.#queue.bytes + this.#socket.writableLength;
   }

@@ -217,6 +217,9 @@ class SnapshotChannel implements ConnectionOwner {
   }
 
   check(silentChecksMax: number): void {
+    // On a slow link, one chunk can take longer than the sender waits for an acknowledgement.
+    if (this.connection.isReceiving && this.#acknowledged >= 0)
+      this.connection.offerFrame(offsetFrame(FRAME_ACKNOWLEDGE, this.#acknowledged), true);
     if (this.connection.isSilentFor(silentChecksMax))
       this.connection.fail("timed out waiting for data from the member");
   }

@@ -8,7 +8,7 @@ import { SeededRandom } from "../../io/testing/seeded-random.ts";
 import { SimClock } from "../../io/testing/sim-clock.ts";
 import type { PeerSocket } from "../connection/peer-socket.ts";
 import { type Dial, DialFailure } from "../connection/peer-socket.ts";
-import { type PeerLimits, SocketPeerTransport } from "../index.ts";
+import { type PeerLimits, type SnapshotSink, SocketPeerTransport } from "../index.ts";
 import { CLUSTER, TEST_LEASE } from "./test-members.ts";
 
 /** Calls `fire` once `bytes` have crossed the connection. */
@@ -181,6 +181,9 @@ export class SimPeer {
   readonly transport: SocketPeerTransport;
   readonly log = new RecordingLogger();
   removals = 0;
+  snapshotSink: SnapshotSink | null = null;
+  /** Replaces the echo with which requests are answered. */
+  responseBody: Uint8Array | null = null;
   readonly downs: { readonly member: bigint; readonly connected: readonly bigint[] }[] = [];
   readonly connects: bigint[] = [];
   /** Kinds of the messages and names of the requests that have arrived, in order. */
@@ -215,10 +218,10 @@ export class SimPeer {
         this.connects.push(member);
         this.onConnected(member);
       },
-      beginSnapshot: () => null,
+      beginSnapshot: () => this.snapshotSink,
       request: (_from, name, body, respond) => {
         this.arrivals.push(name);
-        respond({ status: 0, body });
+        respond({ status: 0, body: this.responseBody ?? body });
       },
       removed: () => void this.removals++,
     });

@@ -1,4 +1,5 @@
 import { expect, test } from "bun:test";
+import { crc32c } from "../../base/crc32c.ts";
 import { SimNetwork, SimPeer } from "../testing/sim-peers.ts";
 
 /** Takes ten seconds to cross a connection, far longer than a connection may be silent. */
@@ -111,4 +112,38 @@ test("the statistics show a saturated bulk lane before its pings return, and rec
   expect(statistics().recentFailures.count).toBe(1);
   await network.pass(2000);
   expect(statistics().recentFailures.count).toBe(0);
+});
+
+test("bulk requests do not time out while responses are arriving", async () => {
+  const { network, a, b } = await slowPair();
+  b.responseBody = data;
+  const lengths = [];
+  const done = (response) => lengths.push(response?.body.length);
+  for (let i = 0; i < 2; i++)
+    a.transport.request(b.id, "chunk", new Uint8Array(8), 3000, done, "bulk");
+  await network.until(() => lengths.length === 2);
+  expect(lengths).toEqual([data.length, data.length]);
+});
+
+test("a snapshot arrives although one chunk takes longer than the sender waits for progress", async () => {
+  const { network, a, b } = await slowPair();
+  network.bytesPerMs = 8;
+  b.snapshotSink = {
+    receivedBytes: 0,
+    checksum: 0,
+    write(chunk) {
+      this.receivedBytes += chunk.length;
+      this.checksum = crc32c(chunk, this.checksum);
+    },
+    finish: (done) => done(true),
+    suspend() {},
+  };
+  const snapshot = { index: 9, term: 1, configuration: { voters: [1n, 2n], learners: [] } };
+  const source = { sizeBytes: 256 << 10, read: (_offset, buffer) => buffer.length, close() {} };
+  const outcomes = [];
+  a.transport.sendSnapshot({ ...header, kind: "snapshot", snapshot }, source, (arrived) =>
+    outcomes.push(arrived),
+  );
+  expect(await network.until(() => outcomes.length > 0)).toBeGreaterThan(30_000);
+  expect(outcomes).toEqual([true]);
 });

@@ -8,6 +8,7 @@
  */
 import { ChannelRace, type WonChannel } from "../connection/channel-race.ts";
 import { ChannelFailure } from "../connection/open-channel.ts";
+import type { OutstandingRequests } from "../connection/outstanding-requests.ts";
 import { type ConnectionOwner, PeerConnection } from "../connection/peer-connection.ts";
 import type { PeerCounters } from "../connection/peer-counters.ts";
 import type { PeerServices } from "../connection/peer-services.ts";
@@ -25,6 +26,7 @@ const PATIENT_CHECKS = 6;
 export interface OutgoingChannelsOwner extends ConnectionOwner {
   readonly member: bigint;
   readonly counters: PeerCounters;
+  readonly requests: Pick<OutstandingRequests, "extendBulk">;
   /** Receives the reason why a dial failed, or null if it succeeded. */
   noteDial(error: string | null): void;
 }
@@ -67,7 +69,8 @@ export class OutgoingChannels {
   check(nowMs: number): void {
     this.#count();
     this.#dialUrgent();
-    const { silentChecksMax } = this.#services.options.limits;
+    const { silentChecksMax, checkIntervalMs } = this.#services.options.limits;
+    if (this.#main.isReceiving) this.#owner.requests.extendBulk(checkIntervalMs);
     const silent = [this.#main, this.#urgent].find((each) => each?.isSilentFor(silentChecksMax));
     if (silent) {
       silent.fail("the member does not respond");

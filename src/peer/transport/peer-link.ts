@@ -212,7 +212,7 @@ export class PeerLink implements OutgoingChannelsOwner {
     lane: Lane,
   ): boolean {
     if (this.#channels === null || this.requests.isFull) return false;
-    const id = this.requests.add(deadlineMs, done);
+    const id = this.requests.add(deadlineMs, done, lane);
     const frame = requestFrame(id, name, body);
     if (this.#channels.connectionFor(lane).offerFrame(frame, lane === "urgent")) return true;
     this.requests.forget(id);

@@ -32,6 +32,10 @@ export class FrameReader {
     this.#hasHeaderChecks = hasHeaderChecks;
   }
 
+  get hasPartialFrame(): boolean {
+    return this.#partialLength > 0;
+  }
+
   /**
    * Reads a chunk and passes on every frame that is complete. Returns why the connection must end,
    * or null. After a problem, the reader must not be used again.

@@ -1,13 +1,22 @@
 /** Downloads the database from the `RepairSource` of a peer. */
-import { utf8Text } from "../../base/bytes.ts";
+import { EMPTY_BYTES, utf8Text } from "../../base/bytes.ts";
+import { type Clock, every } from "../../io/index.ts";
 import type { PeerAnswer, PeerTransport } from "../../peer/index.ts";
 import { STATUS_UNKNOWN_REQUEST } from "../requests/peer-requests.ts";
 import { type CopyTarget, copyChunks } from "./copy-chunks.ts";
-import { decodeNumbers, encodeNumbers, OPEN_REQUEST, READ_REQUEST } from "./repair-messages.ts";
+import {
+  decodeNumbers,
+  encodeNumbers,
+  KEEP_REQUEST,
+  OPEN_REQUEST,
+  READ_REQUEST,
+} from "./repair-messages.ts";
 
 const REQUEST_TIMEOUT_MS = 15_000;
+const KEEP_INTERVAL_MS = 10_000;
 
 export interface DownloadParts extends CopyTarget {
+  readonly clock: Clock;
   readonly transport: Pick<PeerTransport, "request">;
   /** Called with true when a peer's copy begins to arrive, and with false after a failed attempt. */
   readonly onReceiving: (isReceiving: boolean) => void;
@@ -23,11 +32,16 @@ export async function downloadDatabase(
   if (typeof opened === "string") return opened;
   const [id, sizeBytes] = decodeNumbers(opened, 2) ?? [];
   if (id === undefined || sizeBytes === undefined) return "its response is malformed";
+  // On a slow link, one chunk can take longer than the peer keeps an unused copy.
+  const timer = every(parts.clock, KEEP_INTERVAL_MS, () => {
+    if (parts.isCancelled()) timer.cancel();
+    else parts.transport.request(peer, KEEP_REQUEST, EMPTY_BYTES, KEEP_INTERVAL_MS, () => {});
+  });
   return copyChunks(parts, sizeBytes, (offset) => {
     // The disk has room for the copy by now.
     if (offset === 0) parts.onReceiving(true);
     return request(parts, peer, READ_REQUEST, encodeNumbers(id, offset));
-  });
+  }).finally(() => timer.cancel());
 }
 
 /** Returns the body of the response, or the reason why there is none. */

@@ -4,10 +4,12 @@
  *   database-begin  nothing; sent to all peers        →  nothing; a leader keeps its log for the sender
  *   database-open   lowest acceptable applied index   →  id of the copy, its size
  *   database-read   id of the copy, offset            →  up to CHUNK_BYTES of the copy
+ *   database-keep   nothing                           →  nothing; the copy stays open
  */
 export const BEGIN_REQUEST = "database-begin";
 export const OPEN_REQUEST = "database-open";
 export const READ_REQUEST = "database-read";
+export const KEEP_REQUEST = "database-keep";
 export const CHUNK_BYTES = 256 * 1024;
 /** Status of a rejected request. Its body is the reason. */
 export const STATUS_REJECTED = 409;

@@ -16,6 +16,7 @@ import {
   CHUNK_BYTES,
   decodeNumbers,
   encodeNumbers,
+  KEEP_REQUEST,
   OPEN_REQUEST,
   READ_REQUEST,
   STATUS_REJECTED,
@@ -60,6 +61,10 @@ export class RepairSource {
     this.#parts = parts;
     parts.peerRequests.register(BEGIN_REQUEST, (from, _body, respond) => {
       parts.onRepair(from);
+      respond({ status: 0, body: EMPTY_BYTES });
+    });
+    parts.peerRequests.register(KEEP_REQUEST, (from, _body, respond) => {
+      this.#keepOpen(from);
       respond({ status: 0, body: EMPTY_BYTES });
     });
     parts.peerRequests.register(OPEN_REQUEST, (from, body, respond) => {
@@ -124,10 +129,16 @@ export class RepairSource {
       this.#close(from);
       return rejection(this.#parts.corruption.errorOf(error).message);
     }
-    copy.timer.cancel();
     if (copy.snapshot.remainingBytes === 0) this.#close(from);
-    else copy.timer = this.#closeLater(from);
+    else this.#keepOpen(from);
     return { status: 0, body };
+  }
+
+  #keepOpen(member: bigint): void {
+    const copy = this.#copies.get(member);
+    if (copy === undefined) return;
+    copy.timer.cancel();
+    copy.timer = this.#closeLater(member);
   }
 
   #closeLater(member: bigint): Timer {

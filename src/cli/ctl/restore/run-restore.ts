@@ -17,7 +17,10 @@ import {
   undoCommand,
 } from "./restore-text.ts";
 
-const CHUNK_BYTES = 256 << 10;
+const CHUNK_BYTES_MIN = 16 << 10;
+const CHUNK_BYTES_MAX = 256 << 10;
+/** Chunks are sized to take about this long, so that no request times out on a slow link. */
+const CHUNK_MS = 2000;
 const POLL_MS = 100;
 const INTERRUPTED_STATUS = 130;
 const UNCHANGED = "nothing was changed";
@@ -156,13 +159,20 @@ class Restore {
   }
 
   async #upload({ file, sizeBytes }: SourceFile): Promise<void> {
-    const chunk = new Uint8Array(CHUNK_BYTES);
-    for (let at = 0; at < sizeBytes; at += CHUNK_BYTES) {
-      const body = chunk.subarray(0, Math.min(CHUNK_BYTES, sizeBytes - at));
+    const { clock } = this.#session.context;
+    const chunk = new Uint8Array(CHUNK_BYTES_MAX);
+    for (let at = 0, chunkBytes = CHUNK_BYTES_MIN; at < sizeBytes; ) {
+      const startMs = clock.monotonicMs();
+      const body = chunk.subarray(0, Math.min(chunkBytes, sizeBytes - at));
       if (file.readAt(body, 0, body.length, at) < body.length) {
         fail(`${file.path} was truncated during the upload; ${UNCHANGED}`);
       }
       this.#show(await this.#client.request("PUT", `${this.#path}?offset=${at}`, { body }));
+      at += body.length;
+      chunkBytes =
+        clock.monotonicMs() - startMs < CHUNK_MS
+          ? Math.min(chunkBytes * 2, CHUNK_BYTES_MAX)
+          : Math.max(chunkBytes / 2, CHUNK_BYTES_MIN);
     }
   }
 
