@@ -1,4 +1,4 @@
-import { budget } from "../../base/budget.ts";
+import { budget, STEP_UNITS, type Steps } from "../../base/budget.ts";
 
 /** Runs one step with this many units of the work budget. With 0, a step handles a single item. */
 export function withBudget<Result>(units: number, step: () => Result): Result {
@@ -16,4 +16,26 @@ export function longestStep(step: () => boolean): number {
     longest = Math.max(longest, budget.total - before);
   }
   return longest;
+}
+
+/**
+ * Runs all steps, and returns their result and the units that they spent. Throws if one of them pauses before its
+ * budget is spent, or overruns it by more than `slackUnits`.
+ */
+export function runPaced<Result>(steps: Steps<Result>, slackUnits = 10, stepUnits = STEP_UNITS) {
+  const start = budget.total;
+  for (;;) {
+    const before = budget.total;
+    const { done, value } = withBudget(stepUnits, () => steps.next());
+    const spent = budget.total - before;
+    if (spent > stepUnits + slackUnits || !(done || budget.isSpent())) {
+      throw new Error(`a step with a budget of ${stepUnits} units spent ${spent}`);
+    }
+    if (done) return { result: value, units: budget.total - start };
+  }
+}
+
+/** Calls `step` until it returns true, and pauses between the calls. */
+export function* stepsOf(step: () => boolean): Steps<void> {
+  while (!step()) yield;
 }

@@ -1,9 +1,11 @@
 import { expect, test } from "bun:test";
 import { encodePutRequest } from "../../api/index.ts";
-import { utf8 } from "../../base/bytes.ts";
+import { utf8, utf8Text } from "../../base/bytes.ts";
+import { crc32 } from "../../base/crc32.ts";
 import { ENTRY_COMMAND } from "../../base/entry-kind.ts";
 import { FaultDisk } from "../../io/testing/fault-disk.ts";
 import { WriteTimes } from "../../mvcc/index.ts";
+import { chainRows, storedTermMarks } from "./chain-rows.ts";
 import { CommandKind } from "./command.ts";
 import { encodeCommand } from "./command-codec.ts";
 import { EntryChain } from "./entry-chain.ts";
@@ -148,4 +150,44 @@ test("the rows are not mistaken for write times", () => {
   restart(fixture);
   const times = new WriteTimes(fixture.database);
   expect(times.revisionAt(100, { revision: 2, compactRevision: 0 })).toEqual({ knownFrom: 0 });
+});
+
+test("the summary and the rows keep their format, because other releases read them", () => {
+  const chain = chainOf(5, 20);
+  const rowsOf = () => chainRows(chain).map(([key, value]) => `${utf8Text(key)} ${crc32(value)}`);
+  const before = rowsOf();
+  chain.add(21, 2, null, 20);
+  chain.add(22, 2, null, 20);
+  expect([crc32(chain.summary()), before[3], ...rowsOf()]).toEqual([
+    1073731819,
+    "cairnWriteTimes.chainTerms 1696784233",
+    "cairnWriteTimes.chainStart 357051366",
+    "cairnWriteTimes.chainIndex 2448845368",
+    "cairnWriteTimes.chainHash 4230878627",
+    "cairnWriteTimes.chainTerms 2547062996",
+  ]);
+  const meta = (key) => chainRows(chain).find(([name]) => utf8Text(name) === utf8Text(key))[1];
+  const stored = (appliedIndex, appliedTerm) =>
+    storedTermMarks({ meta, appliedIndex, appliedTerm })?.numbers();
+  expect([stored(22, 2), stored(23, 2), stored(22, 3)]).toEqual([
+    chain.terms.numbers(),
+    undefined,
+    undefined,
+  ]);
+});
+
+test("a summary without a common history is neither compared nor adopted", () => {
+  const chain = chainOf(5, 20);
+  const valid = chainOf(2, 20).summary();
+  const startingAt = (start) =>
+    new Uint8Array(new Float64Array(valid.buffer).with(0, start).buffer);
+  const malformed = [valid.subarray(1), startingAt(-1), startingAt(0.5)];
+  expect([valid, ...malformed].map(EntryChain.appliedIndexOf)).toEqual([20, 0, 0, 0]);
+  for (const summary of [...malformed, chainOf(1, 3).summary()]) {
+    chain.adopt(summary);
+    expect(chain.compare(summary)).toBeNull();
+  }
+  chain.adopt(chainOf(5, 20, 7).summary());
+  expect(chain.position()).toEqual(chainOf(5, 20).position());
+  expect(verdictOf(chainOf(0, 0), chainOf(0, 9))).toBeUndefined();
 });

@@ -4,6 +4,7 @@ import { expect, test } from "bun:test";
 import {
   AlarmRequestAlarmAction,
   AlarmType,
+  EtcdError,
   encodeAlarmRequest,
   encodeAuthRoleGrantPermissionRequest,
   encodeDeleteRangeRequest,
@@ -19,7 +20,10 @@ import { utf8 } from "../../base/bytes.ts";
 import { FaultDisk } from "../../io/testing/fault-disk.ts";
 import { CommandKind } from "./command.ts";
 import { encodeCommand } from "./command-codec.ts";
+import { etcdVersionNumber } from "./etcd-judge.ts";
+import { CommandLog } from "./testing/command-log.ts";
 import { MachineFixture } from "./testing/machine-fixture.ts";
+import { keys, many, nested, put, range, remove } from "./testing/operations.ts";
 
 const ALICE = "alice";
 const { ACTIVATE, DEACTIVATE } = AlarmRequestAlarmAction;
@@ -196,4 +200,57 @@ test("a log that was taken over needs the patch version where the versions of et
   expect(takenOver("3.6.0", 3_006_014).txn(nested, ALICE)).toBe(false);
   // Entries from before the last upgrade of etcd.
   expect(takenOver("3.5.0", 3_006_008).txn(nested, ALICE)).toBe(false);
+});
+
+const VERSIONS = [
+  "3.5.27",
+  "3.5.28",
+  "3.5.30",
+  "3.5.31",
+  "3.6.0",
+  "3.6.9",
+  "3.6.10",
+  "3.6.11",
+  "3.7.0",
+  "3.7.1",
+];
+
+test.each([
+  ["a previous value", null, [put("w", { prev_kv: true })], "++--+++---"],
+  ["a nested range", null, [nested([range("w")])], "+---+-----"],
+  ["a delete", null, [remove("r")], "----------"],
+  ["a large transaction", null, [nested(many(700, () => range("w")))], "+---+-----"],
+  ["a delete in a full store", "NOSPACE", [remove("r")], "++++------"],
+  ["a put in a full store", "NOSPACE", [remove("b"), put("w")], "----------"],
+  ["a nested put in a full store", "NOSPACE", [nested([put("w")])], "+++-+++++-"],
+])("the versions of etcd accept %s alike in both branches", (_, alarm, operations, expected) => {
+  const log = new CommandLog().withUsers();
+  if (alarm !== null) log.alarm(alarm);
+  for (const branch of ["success", "failure"]) {
+    const request = {
+      compare: [{ ...keys("r"), version: Number(branch === "success") }],
+      [branch]: operations,
+    };
+    const replies = VERSIONS.map((version) =>
+      log.run("txn", request, { user: ALICE, origin: 0, requestId: etcdVersionNumber(version) }),
+    );
+    expect(replies.map((reply) => (reply instanceof EtcdError ? "-" : "+")).join("")).toBe(
+      expected,
+    );
+  }
+});
+
+test("without the patch version, only a transaction on which versions disagree stops the member", () => {
+  const log = new CommandLog().withUsers();
+  log.membership.setClusterVersion("3.5.10");
+  const options = { user: ALICE, origin: 0, requestId: 0 };
+  log.txn([put("r")], options);
+  log.run("compaction", { revision: 1 }, options);
+  expect([log.store.revision(), log.store.compactRevision()]).toEqual([1, 1]);
+  const error = {
+    name: "UnknownEtcdVersion",
+    message: expect.stringMatching(/etcd 3.5 accept.*--previous-etcd-version/),
+  };
+  expect(() => log.txn([nested([put("r")])], options)).toThrow(expect.objectContaining(error));
+  expect(["10.20.300-rc.1", "v3.5.1", "3.5"].map(etcdVersionNumber)).toEqual([10_020_300, 0, 0]);
 });

@@ -215,3 +215,52 @@ test("records survive a restore of the running cluster, and do not change the ha
   const record = new IdempotencyRecords(image).find(hashesOf(1));
   expect(record).toEqual({ isSameRequest: true, outcome: [0, 1] });
 });
+
+function openRecords() {
+  const { fixture, rowCount } = setup();
+  const records = fixture.idempotency;
+  let second = 0;
+  const tick = (count) => {
+    for (let i = 0; i < count; i++) records.noteSecond(++second, 0);
+  };
+  return { database: fixture.database, records, tick, rowCount };
+}
+
+test("a record lasts until tick 160, and a proposal counts on it until tick 144", () => {
+  const { records, tick } = openRecords();
+  records.add(hashesOf(1), [0]);
+  records.noteSecond(0, 0);
+  const states = [143, 1, 15, 1, 9].map((count) => {
+    tick(count);
+    return [records.willFind(hashesOf(1)), records.find(hashesOf(1)) !== null, records.isEmpty()]
+      .map(Number)
+      .join("");
+  });
+  expect(states).toEqual(["110", "010", "010", "001", "001"]);
+  expect(records.stamp()).toEqual(uint64Bytes(160));
+});
+
+test("a time mark deletes 256 expired rows, and a write four", () => {
+  const { records, tick, rowCount } = openRecords();
+  for (let i = 0; i < 300; i++) records.add(hashesOf(i >> 1, i % 2), [0]);
+  tick(160);
+  // The clock has a row, and so has each user.
+  expect(rowCount()).toBe(303 - 256);
+  records.add(hashesOf(1), [0]);
+  expect(rowCount()).toBe(303 - 256 - 4 + 2);
+});
+
+test("the size covers all users and generations, and deleting the records spares other rows", () => {
+  const { database, records, tick, rowCount } = openRecords();
+  database.put("meta", utf8("cairnZ"), KEY);
+  for (const user of [1, 2]) records.add(hashesOf(255, user), [0]);
+  tick(80);
+  for (const key of [0, 1]) records.add(hashesOf(key, 1), [0]);
+  expect(records.sizeBytes()).toBe(4 * 82);
+  records.deleteAll();
+  expect([records.sizeBytes(), rowCount(), database.get("meta", utf8("cairnZ"))]).toEqual([
+    0,
+    0,
+    KEY,
+  ]);
+});

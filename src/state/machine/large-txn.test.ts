@@ -10,11 +10,14 @@ import { budget, runSteps, STEP_UNITS } from "../../base/budget.ts";
 import { utf8 } from "../../base/bytes.ts";
 import { FaultDisk } from "../../io/testing/fault-disk.ts";
 import { runs } from "../../io/testing/test-seed.ts";
+import { runPaced } from "../../io/testing/with-budget.ts";
 import { CommandKind } from "./command.ts";
+import { decodeCommand } from "./command-codec.ts";
 import { commandText } from "./command-text.ts";
-import { encodeLargeTxn, isLargeTxn } from "./large-txn.ts";
+import { encodeLargeTxn, isLargeTxn, isLargeTxnCommand } from "./large-txn.ts";
 import { checkTxnInSteps } from "./request-checks.ts";
 import { commandOf, MachineFixture } from "./testing/machine-fixture.ts";
+import { many, nested, txnOf } from "./testing/operations.ts";
 import { aTxn } from "./testing/random-commands.ts";
 
 function encoded(init): Uint8Array {
@@ -80,4 +83,24 @@ test("a large transaction is decoded in steps when it is applied, and not for th
   expect(unitsBeforeWriting).toBeGreaterThan(2500);
   expect(store.keyCount()).toBe(3600);
   expect(commandText(data)).toMatch(/^header:<ID:1> txn:<size:\d+>$/);
+});
+
+test.each([
+  [2048, false],
+  [2049, true],
+])("a transaction of %i items is large: %p", (count, isLarge) => {
+  const items = (length) => many(length, () => ({}));
+  const request = txnOf(items(count - 1002), [nested(items(1))], items(1000));
+  expect(isLargeTxn(request)).toBe(isLarge);
+  const commandWith = (kind) =>
+    decodeCommand(commandOf(kind, 1, encodeTxnRequest, { success: items(count) }));
+  expect([CommandKind.txn, CommandKind.put].map(commandWith).map(isLargeTxnCommand)).toEqual([
+    isLarge,
+    false,
+  ]);
+});
+
+test("a nested transaction is encoded in steps too", () => {
+  const request = txnOf([nested(many(99, () => put("a")))]);
+  expect(runPaced(encodeLargeTxn(new ProtoWriter(), request), 1, 10).units).toBeCloseTo(50);
 });

@@ -91,3 +91,31 @@ test("a member that wrote itself down in an earlier version is a voter that is a
     requestId: 0,
   });
 });
+
+test("the largest entry is valid, and anything larger is neither encoded nor decoded", () => {
+  const urls = new Array(64).fill("u").with(0, "u".repeat(2048));
+  const member = {
+    id: 2n ** 64n - 1n,
+    peerUrls: urls,
+    name: "n".repeat(4096),
+    clientUrls: urls,
+    isLearner: false,
+  };
+  const entry = { change: "remove", member, learnersMax: 0, origin: 0, requestId: 0 };
+  const fieldsOf = ({ id, peerUrls, name, clientUrls }) =>
+    encodeCbor([4, 0, 0, id, peerUrls, name, clientUrls, 0]);
+  expect(decodeMembershipEntry(fieldsOf(member))).toEqual(entry);
+  for (const change of [
+    { id: 0n },
+    { name: `${member.name}n` },
+    { name: [] },
+    { peerUrls: "u" },
+    { peerUrls: [[]] },
+    { clientUrls: ["u", `${urls[0]}u`] },
+  ]) {
+    const invalid = { ...member, ...change };
+    expect(decodeMembershipEntry(fieldsOf(invalid))).toBeNull();
+    expect(() => encodeMembershipEntry({ ...entry, member: invalid })).toThrow("member");
+  }
+  expect(() => encodeMembershipEntry({ ...entry, origin: -1 })).toThrow("are safe");
+});

@@ -1,4 +1,6 @@
 import { expect, test } from "bun:test";
+import { utf8 } from "../../base/bytes.ts";
+import { crc32 } from "../../base/crc32.ts";
 import { TermMarks, UNKNOWN_HASH } from "./term-marks.ts";
 
 /**
@@ -59,3 +61,57 @@ test("only the latest terms are kept", () => {
   expect(TermMarks.fromNumbers(Float64Array.from(marks.numbers()))?.term).toBe(999);
   expect(marks.agreesWith(marksOf("1a"), 2)).toBeNull();
 });
+
+test("the marks are the base, and the first entry and the first command of each term", () => {
+  expect(marksOf("1ab23c").numbers()).toEqual(
+    [
+      [0, 0, 0, 1],
+      [1, 1, 1, 0],
+      [2, 1, 2, 97],
+      [4, 2, 1, 0],
+      [5, 3, 1, 0],
+      [6, 3, 2, 99],
+    ].flat(),
+  );
+  expect([marksOf("").hasEntry, marksOf("1").hasEntry]).toEqual([false, true]);
+  expect(
+    [0, 4, 5, 192, 196].filter((length) => TermMarks.fromNumbers(new Float64Array(length))),
+  ).toEqual([4, 192]);
+  expect(marksOf("12".repeat(30)).numbers()).toHaveLength(192);
+});
+
+test.each([
+  [[5, 1, 0, 7], [5, 2, 0, 7], false],
+  [[5, 1, 0, 7], [4, 1, 0, 8], null],
+  [[5, 1, 0, 7], [5, 1, 2, 8], null],
+  [[5, 1, 0, 0], [5, 1, 0, 8], null],
+  [[5, 1, 1, 0], [4, 1, 1, 0], false],
+  [[5, 1, 1, 7], [5, 1, 2, 7], false],
+])("the marks %j and %j agree: %p", (first, second, agrees) => {
+  const [one, other] = [first, second].map((numbers) =>
+    TermMarks.fromNumbers(Float64Array.from(numbers)),
+  );
+  expect([one.agreesWith(other, 5), other.agreesWith(one, 5)]).toEqual([agrees, agrees]);
+});
+
+test.each([
+  [4, 9, "x", false],
+  [6, 2, "x", false],
+  [7, 2, "a", false],
+  [7, 2, "x", true],
+  [7, 3, "a", true],
+  [7, 0, "x", false],
+  [9, 3, "x", true],
+  [9, 3, undefined, false],
+])(
+  "a log that reaches entry %i in term %i, with the command %p at 7, contradicts the marks: %p",
+  (index, term, command, contradicts) => {
+    const marks = TermMarks.beginningAt(5, 1, 1);
+    marks.add(6, 2, false, 0);
+    marks.add(7, 2, true, crc32(utf8("a")));
+    marks.add(8, 3, false, 0);
+    expect(
+      marks.contradictsLog(index, term, (at) => (at === 7 ? command && utf8(command) : undefined)),
+    ).toBe(contradicts);
+  },
+);

@@ -9,9 +9,12 @@ import {
   encodeCompactionRequest,
   encodeLeaseGrantRequest,
   encodeTxnRequest,
+  errCompacted,
+  errFutureRev,
+  errKeyNotFound,
+  errLeaseNotFound,
   type KeyValue,
   ProtoWriter,
-  type RequestOpInit,
   type ResponseOpInit,
   type TxnRequest,
   type TxnRequestInit,
@@ -21,11 +24,14 @@ import { budget, runSteps } from "../../base/budget.ts";
 import { utf8, utf8Text } from "../../base/bytes.ts";
 import { FaultDisk } from "../../io/testing/fault-disk.ts";
 import { runs } from "../../io/testing/test-seed.ts";
+import { runPaced } from "../../io/testing/with-budget.ts";
 import { CommandKind } from "./command.ts";
 import { PendingResponse } from "./pending-response.ts";
 import { checkTxn, isReadOnlyTxn, isSerializableTxn, txnCost } from "./request-checks.ts";
 import type { Reply, ReplySink } from "./state-machine.ts";
+import { CommandLog } from "./testing/command-log.ts";
 import { commandOf, MachineFixture } from "./testing/machine-fixture.ts";
+import { keys, many, nested, put, range, remove, txnOf } from "./testing/operations.ts";
 import { aTxn } from "./testing/random-commands.ts";
 import {
   type ModelReply,
@@ -159,15 +165,6 @@ test("transactions answer and change as the model does, nested ones included", (
   );
 });
 
-const put = (key: string): RequestOpInit => ({ request_put: { key: utf8(key) } });
-const remove = (key: string, end = ""): RequestOpInit => ({
-  request_delete_range: { key: utf8(key), range_end: utf8(end) },
-});
-const range = (key: string): RequestOpInit => ({ request_range: { key: utf8(key) } });
-const nested = (success: RequestOpInit[], failure: RequestOpInit[] = []): RequestOpInit => ({
-  request_txn: { success, failure },
-});
-
 const FINE = null;
 const DUPLICATE = "etcdserver: duplicate key given in txn request";
 
@@ -190,6 +187,11 @@ test.each([
   ["nested delete before nested put", [nested([remove("a")]), nested([put("a")])], DUPLICATE],
   ["nested put before nested delete", [nested([put("a")]), nested([remove("a")])], FINE],
   ["put in one branch, delete in the other", [nested([put("a")], [remove("a")])], FINE],
+  ["duplicate inside a nested branch", [nested([put("a"), put("a")])], DUPLICATE],
+  ["duplicate inside the other branch", [nested([], [put("a"), put("a")])], DUPLICATE],
+  ["delete and put in the other branch", [remove("a"), nested([], [put("a")])], DUPLICATE],
+  ["put and delete in the other branch", [put("a"), nested([], [remove("a")])], DUPLICATE],
+  ["put inside a range without an end", [remove("a", "\0"), put("b")], FINE],
   ["deeply nested put", [put("a"), nested([nested([put("a")])])], DUPLICATE],
 ] as const)("checkTxn: %s", (_name, operations, expected) => {
   const ask = (request: TxnRequestInit) => checkTxn(decoded(request), 128)?.message ?? null;
@@ -220,4 +222,93 @@ test("txnCost is that of the dearer branch, nested transactions included", () =>
   const request = decoded({ success: [put("a"), nested([put("bb")], [put("c")])], failure: [] });
   expect(txnCost(request)).toBe(256 + 1 + 256 + 2);
   expect(txnCost(decoded({ success: [remove("a"), range("a")] }))).toBe(0);
+});
+
+test("every relation of every target is decided like the model at its boundary", () => {
+  const pair = new Pair();
+  for (const key of ["b", "a", "a"])
+    pair.run({ success: [put(key, { value: utf8("2"), lease: 2n })] });
+  const operands = {
+    version: [0, 1, 2, 3],
+    create_revision: [2, 3, 4],
+    mod_revision: [3, 4, 5],
+    value: ["1", "2", "3"].map(utf8),
+    lease: [-1n, 2n, 3n],
+  };
+  for (const [target, [field, values]] of Object.entries(operands).entries()) {
+    for (const operand of [undefined, ...values]) {
+      for (const where of [keys("a"), keys("a", "c"), keys("none")]) {
+        pair.run({
+          success: many(4, (result) => ({
+            request_txn: { compare: [{ ...where, target, result, [field]: operand }] },
+          })),
+        });
+      }
+    }
+  }
+});
+
+test("as in etcd, an unknown relation holds and an unknown target is equal", () => {
+  const log = new CommandLog();
+  log.txn([put("a")]);
+  const compare = ["a", "none"].flatMap((key) => [
+    { ...keys(key), result: 9 },
+    { ...keys(key), target: 9, mod_revision: 7 },
+  ]);
+  expect(log.run("txn", { compare }).succeeded).toBe(true);
+});
+
+test("ranges see each state of a key that one transaction changes several times", () => {
+  const pair = new Pair();
+  const all = range("a", "z");
+  pair.run({ success: [put("a"), put("b")] });
+  pair.run({
+    success: [
+      put("0"),
+      all,
+      remove("b", "\0"),
+      all,
+      put("b"),
+      all,
+      put("c"),
+      all,
+      remove("a", "\0"),
+      all,
+    ],
+  });
+  pair.check();
+});
+
+test("the first error of a put precedes the first error of a range", () => {
+  const log = new CommandLog();
+  for (let i = 0; i < 3; i++) log.txn([put("a")]);
+  log.run("compaction", { revision: 3 });
+  const at = (revision) => range("a", "", { revision });
+  for (const [success, error] of [
+    [[at(3), at(4), at(5), at(2)], errFutureRev],
+    [[at(0), at(4), at(2), at(5)], errCompacted],
+    [[at(5), nested([]), nested([put("b", { lease: 9n })])], errLeaseNotFound],
+    [[put("c"), put("b", { ignore_lease: true })], errKeyNotFound],
+    [[remove("a", "\0"), put("a", { ignore_value: true })], errKeyNotFound],
+  ]) {
+    expect(log.txn(success)).toBe(error);
+    if (isReadOnlyTxn(txnOf(success)))
+      expect(runSteps(runReadOnly(log.store, txnOf(success)))).toBe(error);
+  }
+  const { responses } = runSteps(runReadOnly(log.store, txnOf([at(3), at(0)]))).readNow(log.store);
+  expect(responses.map(({ response_range }) => rowOf(response_range.kvs[0]).mod)).toEqual([3, 4]);
+});
+
+test("each phase of a transaction and of its repeat pauses when the budget is spent", () => {
+  const log = new CommandLog();
+  const request = { compare: many(40, () => keys("a")), success: many(100, () => nested([])) };
+  for (const unitsMax of [200, 50]) {
+    expect(runPaced(log.steps("txn", request, { once: "key" }), 5, 5).units).toBeWithin(
+      20,
+      unitsMax,
+    );
+  }
+  expect(
+    runPaced(runReadOnly(log.store, txnOf(many(100, () => range("a")))), 1, 5).units,
+  ).toBeWithin(20, 50);
 });
