@@ -62,16 +62,17 @@ export function demandsOfPut(store: Store, request: PutRequest): Demands {
 export function* demandsOfTxn(room: Room, request: TxnRequest): Steps<Demands> {
   // Deletes alone are never refused, and counting the keys of a wide one would be expensive.
   if (!(yield* putsUnderPrefix(room.store, request))) return new Map();
-  return yield* demandsOfBranches(room, request, false);
+  return yield* demandsOfBranches(room, request, null);
 }
 
+/** `outerOpenBegin` is the `openBeginOf` the outermost branch for a nested transaction, and otherwise null. */
 function* demandsOfBranches(
   room: Room,
   { success, failure }: TxnRequest,
-  isNested: boolean,
+  outerOpenBegin: string | null,
 ): Steps<Demands> {
-  const demands = yield* demandsOf(room, success, isNested);
-  const other = yield* demandsOf(room, failure, isNested);
+  const demands = yield* demandsOf(room, success, outerOpenBegin);
+  const other = yield* demandsOf(room, failure, outerOpenBegin);
   for (const total of new Set([...demands.keys(), ...other.keys()])) {
     const a = demands.get(total) ?? NOTHING;
     const b = other.get(total) ?? NOTHING;
@@ -95,28 +96,48 @@ function* putsUnderPrefix(store: Store, { success, failure }: TxnRequest): Steps
 function* demandsOf(
   room: Room,
   operations: readonly RequestOp[],
-  isNested: boolean,
+  outerOpenBegin: string | null,
 ): Steps<Demands> {
   const demands: Demands = new Map();
   const deleted: KeyInterval[] = [];
+  const openBegin = outerOpenBegin ?? openBeginOf(operations);
   for (const { request_put, request_delete_range, request_txn } of operations) {
     budget.spend(OPERATION_UNITS);
     if (budget.isSpent()) yield;
-    if (request_put !== undefined) addPut(demands, room, request_put);
+    if (request_put !== undefined) addPut(demands, room, request_put, openBegin);
     if (request_delete_range !== undefined) deleted.push(intervalOf(request_delete_range));
     if (request_txn === undefined) continue;
-    for (const [total, { bytes, puts }] of yield* demandsOfBranches(room, request_txn, true)) {
+    for (const [total, { bytes, puts }] of yield* demandsOfBranches(room, request_txn, openBegin)) {
       addTo(demands, total, bytes, puts);
     }
   }
-  if (!isNested && deleted.length > 0) addDeletes(demands, room, deleted);
+  if (outerOpenBegin === null && deleted.length > 0) addDeletes(demands, room, deleted);
   return demands;
 }
 
-function addPut(demands: Demands, { store, taken, makers }: Room, request: PutRequest): void {
+/** Returns the first key of the deletes without an end, or NO_END. Only those may cover a key that is also put. */
+function openBeginOf(operations: readonly RequestOp[]): string {
+  let first = NO_END;
+  for (const { request_delete_range: deletion } of operations) {
+    if (deletion === undefined || !isOpenEnd(deletion.range_end)) continue;
+    const begin = latin1Text(deletion.key);
+    if (begin < first) first = begin;
+  }
+  return first;
+}
+
+function addPut(
+  demands: Demands,
+  { store, taken, makers }: Room,
+  request: PutRequest,
+  openBegin: string,
+): void {
   const inner = store.totals().find(request.key);
   if (inner === null) return;
   let bytes = growthOf(store, request);
+  // The room of the previous value is already counted for the delete.
+  if (openBegin !== NO_END && latin1Text(request.key) >= openBegin)
+    bytes += store.bytesOf(request.key);
   if (bytes < 0) {
     const begin = latin1Text(request.key);
     const maker = { begin, end: `${begin}\0` };
