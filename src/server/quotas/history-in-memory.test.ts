@@ -1,4 +1,4 @@
-import { expect, test } from "bun:test";
+import { describe, expect, mock, test } from "bun:test";
 import { encodePutRequest, errMemoryFull } from "../../api/index.ts";
 import { utf8 } from "../../base/bytes.ts";
 import { SimClock } from "../../io/testing/sim-clock.ts";
@@ -7,6 +7,7 @@ import { CommandKind } from "../../state/machine/index.ts";
 import { MemberWorld } from "../testing/member-world.ts";
 import { newTestCall } from "../testing/test-call.ts";
 import { HistoryInMemory } from "./history-in-memory.ts";
+import { gettersOf } from "./testing/getters.ts";
 import { errorOf } from "./testing/writes.ts";
 
 const MIB = 1 << 20;
@@ -170,4 +171,177 @@ test("the history of an idle member gives way when its control group fills up", 
   memory.group = () => ({ limitBytes: 128 * MIB, freeBytes: MIB });
   world.run(5000);
   expect(reclaimer.compactionCount).toBe(1);
+});
+
+describe("under a limit of 6,400 bytes", () => {
+  /** A step changes facts, lets milliseconds pass, or names a method. A boolean asserts whether a compaction is due. */
+  function play(...steps) {
+    const facts = {
+      bytes: 0,
+      excessBytes: 0,
+      isNearLimit: true,
+      mayBeNearLimit: true,
+      crowdedGroupBytes: null,
+    };
+    const clock = new SimClock();
+    const memory = gettersOf(facts, {
+      limitBytes: 6400,
+      isShort: () => facts.excessBytes > 0,
+      noteWaiting: mock(),
+    });
+    const history = new HistoryInMemory({
+      account: { historyMemoryBytes: () => facts.bytes },
+      memory,
+      clock,
+    });
+    for (const [at, step] of steps.flat(2).entries()) {
+      if (typeof step === "boolean") expect(history.isExceeded(), `step ${at}`).toBe(step);
+      else if (typeof step === "number") clock.advance(step);
+      else if (typeof step === "string") history[step]();
+      else Object.assign(facts, step);
+    }
+    return { history, memory };
+  }
+  const compactTo = (bytes) => ["noteRunning", { bytes }, "noteRunning", "noteFinished"];
+  const SHORT = { bytes: 1000, excessBytes: 300 };
+  const FAR = { mayBeNearLimit: false };
+  const NEAR = { mayBeNearLimit: true };
+  const CROWDED = { mayBeNearLimit: false, crowdedGroupBytes: 1600 };
+
+  test.each(
+    Object.entries({
+      "a sixteenth gives way near the limit": [
+        { bytes: 399 },
+        false,
+        { bytes: 400 },
+        true,
+        { isNearLimit: false },
+        false,
+      ],
+      "a sixty-fourth gives way if that ends a shortage": [
+        { bytes: 99, excessBytes: 1 },
+        false,
+        { bytes: 100 },
+        true,
+        { excessBytes: 101 },
+        false,
+      ],
+      "a compaction that helped is repeated once its memory has returned": [
+        SHORT,
+        compactTo(600),
+        { excessBytes: 200 },
+        3499,
+        false,
+        1,
+        true,
+        { excessBytes: 201 },
+        false,
+      ],
+      "a quarter gives way even if that did not help": [
+        SHORT,
+        { bytes: 3000 },
+        compactTo(1599),
+        3500,
+        false,
+        { bytes: 1600 },
+        true,
+      ],
+      "history that has grown back gives way at once": [
+        SHORT,
+        compactTo(999),
+        false,
+        { bytes: 1000 },
+        true,
+      ],
+      "the size to which it may grow back does not creep up": [
+        SHORT,
+        compactTo(1200),
+        compactTo(1000),
+        true,
+      ],
+      "a new shortage is judged on its own": [
+        SHORT,
+        compactTo(600),
+        3500,
+        { excessBytes: 0 },
+        false,
+        { excessBytes: 300 },
+        true,
+      ],
+      "a dip during the compaction does not count as its effect": [
+        SHORT,
+        "noteRunning",
+        { bytes: 600, excessBytes: 0 },
+        false,
+        FAR,
+        false,
+        NEAR,
+        "noteFinished",
+        3500,
+        { excessBytes: 300 },
+        false,
+      ],
+      "a compaction is forgotten far from the limit": [
+        SHORT,
+        compactTo(600),
+        FAR,
+        false,
+        NEAR,
+        true,
+      ],
+      "a compaction far from the limit is not judged": [SHORT, FAR, compactTo(600), NEAR, true],
+      "another compaction does not postpone the judgment": [
+        SHORT,
+        compactTo(600),
+        3500,
+        FAR,
+        compactTo(600),
+        NEAR,
+        { excessBytes: 1 },
+        true,
+      ],
+      "a sixteenth of a full control group gives way": [
+        CROWDED,
+        { bytes: 99 },
+        false,
+        { bytes: 100 },
+        true,
+      ],
+      "a full group waits for the effect of a compaction": [
+        CROWDED,
+        { bytes: 400 },
+        compactTo(299),
+        3499,
+        false,
+        1,
+        true,
+      ],
+      "a full group does not wait if half has grown back": [
+        CROWDED,
+        { bytes: 400 },
+        compactTo(300),
+        true,
+      ],
+      "a group that fills up after a compaction does not wait": [
+        { bytes: 400 },
+        compactTo(200),
+        CROWDED,
+        true,
+      ],
+    }),
+  )("%s", (_, steps) => {
+    play(steps);
+  });
+
+  test.each([
+    [[3499], true],
+    [[3500], false],
+    [[3500, SHORT], true],
+    [[{ excessBytes: 0 }], false],
+    [[3500, { excessBytes: 0 }, "isShort", { excessBytes: 1 }], true],
+  ])("after a shortage and %j, a write waits: %p", (steps, waits) => {
+    const { history, memory } = play({ excessBytes: 1 }, "isReliefExpected", steps);
+    expect(history.isReliefExpected()).toBe(waits);
+    expect(memory.noteWaiting).toHaveBeenCalledTimes(waits ? 2 : 1);
+  });
 });

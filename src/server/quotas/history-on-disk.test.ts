@@ -1,9 +1,10 @@
-import { expect, test } from "bun:test";
+import { describe, expect, mock, test } from "bun:test";
 import { utf8 } from "../../base/bytes.ts";
 import { RecordingLogger } from "../../io/testing/recording-logger.ts";
 import { MemberWorld } from "../testing/member-world.ts";
 import { newTestCall } from "../testing/test-call.ts";
 import { HistoryOnDisk } from "./history-on-disk.ts";
+import { gettersOf } from "./testing/getters.ts";
 import { errorOf, fill, send } from "./testing/writes.ts";
 import { errDiskFull } from "./waiting-writes.ts";
 
@@ -173,3 +174,79 @@ test.each([
     expect([onDisk.isExceeded(), onDisk.shouldDelay(1)]).toEqual([givesWay, givesWay]);
   },
 );
+
+describe("on a disk whose third is 1,280 bytes", () => {
+  function setup(given) {
+    const facts = {
+      usableDiskBytes: 3840,
+      fileBytes: 1000,
+      sizeBytes: 1281,
+      usedBytes: 1120,
+      historyBytes: 500,
+      pendingBytes: 0,
+      openReadTransactions: 0,
+      isDiskCrowded: false,
+      ...given,
+    };
+    const run = mock();
+    const account = gettersOf(facts, { use: () => facts });
+    const onDisk = new HistoryOnDisk({
+      account,
+      database: gettersOf(facts),
+      defragmenter: { run },
+      isDispensable: () => true,
+    });
+    return { facts, onDisk, run };
+  }
+
+  test.each([
+    [{ historyBytes: 140 }, true],
+    [{ historyBytes: 139 }, false],
+    [{ usedBytes: 1119 }, false],
+    [{ fileBytes: 1281 }, false],
+  ])("with %j, a compaction is due: %p", (facts, isDue) => {
+    expect(setup(facts).onDisk.isExceeded()).toBe(isDue);
+  });
+
+  test.each([
+    [{}, 80, false],
+    [{ historyBytes: 280 }, 81, true],
+    [{ historyBytes: 279 }, 81, false],
+    [{ usedBytes: 1000 }, 500, false],
+    [{ usedBytes: 1000, pendingBytes: 1 }, 200, true],
+    [{ pendingBytes: 1, isDiskCrowded: true }, 200, false],
+  ])("with %j, a write of %i bytes waits: %p", (facts, bytes, waits) => {
+    expect(setup(facts).onDisk.shouldDelay(bytes)).toBe(waits);
+  });
+
+  test.each([
+    ["live data has grown", {}, { fileBytes: 2000, usedBytes: 2000, historyBytes: 0 }, false],
+    ["has grown within the limit", {}, { fileBytes: 1280 }, false],
+    ["has shrunk", { fileBytes: 9000 }, { fileBytes: 1000 }, true],
+  ])(
+    "history may fill a file that %s, but no more, when others take the disk",
+    (_, first, second, isDue) => {
+      const { facts, onDisk } = setup(first);
+      Object.assign(facts, second);
+      onDisk.isExceeded();
+      Object.assign(facts, { usableDiskBytes: 2100, usedBytes: 1100, historyBytes: 500 });
+      expect(onDisk.isExceeded()).toBe(isDue);
+    },
+  );
+
+  test.each([
+    [{}, 1],
+    [{ sizeBytes: 1280 }, 0],
+    [{ usedBytes: 1121 }, 0],
+    [{ openReadTransactions: 1 }, 0],
+    [{ isDiskCrowded: true }, 0],
+  ])("with %j, the file is defragmented %i times for each compaction", (facts, count) => {
+    const { onDisk, run } = setup(facts);
+    for (const round of [1, 2]) {
+      onDisk.returnExcess();
+      onDisk.returnExcess();
+      expect(run).toHaveBeenCalledTimes(round * count);
+      onDisk.noteCompaction();
+    }
+  });
+});

@@ -5,6 +5,8 @@ import {
   decodeTxnRequest,
   encodePutRequest,
   encodeTxnRequest,
+  errNoLeader,
+  errRequestTooManyRequests,
   GrpcCode,
   type LeaseGrantResponseInit,
   type PrefixQuotaInit,
@@ -16,12 +18,16 @@ import {
   type TxnRequestInit,
   type TxnResponseInit,
 } from "../../api/index.ts";
+import { runSteps } from "../../base/budget.ts";
 import { EMPTY_BYTES, prefixRangeEnd, utf8, utf8Text } from "../../base/bytes.ts";
 import { SeededRandom } from "../../io/testing/seeded-random.ts";
 import { forEachSeed } from "../../io/testing/test-seed.ts";
 import { commandText } from "../../state/machine/index.ts";
+import { txnOf } from "../../state/machine/testing/operations.ts";
 import { MemberWorld } from "../testing/member-world.ts";
+import { RecordingProposer } from "../testing/stand-ins.ts";
 import { newTestCall, type TestCall } from "../testing/test-call.ts";
+import { MemberPrefixQuotas } from "./member-prefix-quotas.ts";
 
 class QuotaWorld extends MemberWorld {
   set(prefix: string, limit_bytes: number, puts_per_second = 0): string {
@@ -333,4 +339,93 @@ test("concurrent requests create at most 100 quotas", () => {
   expect(errors).toEqual([expect.stringContaining("the maximum is 100")]);
   expect([world.set("/0/", 0), world.set("/100/", 1)]).toEqual(["", ""]);
   expect(world.quotas()).toHaveLength(100);
+});
+
+test("a write that fails gives back its bytes and the keys that made room for it", () => {
+  const world = new QuotaWorld().start();
+  world.put("/e/1", filled(46));
+  world.set("/e/", 100);
+  const replace = (lease) => world.outcome(world.txn([remove("/e/1"), put("/e/2", 96, lease)]));
+  expect([replace(7n), replace(0n)]).toEqual([expect.stringContaining("lease not found"), ""]);
+});
+
+test("a pending write that shrinks a key makes no room for others", () => {
+  const world = new QuotaWorld().start();
+  world.put("/e/1", filled(96));
+  world.set("/e/", 100);
+  world.put("/e/1", "");
+  expect(world.outcome(world.put("/e/2"))).toEndWith(
+    "100 of 100 bytes are used; delete keys under the prefix, or raise the quota: cairn ctl quota set /e/ SIZE",
+  );
+});
+
+test("a measurement is outdated once another write takes its room, or the quotas change", () => {
+  const world = new QuotaWorld().start();
+  world.set("/e/", 100);
+  const guard = world.member.parts.prefixQuotas;
+  const measure = (...deleted) =>
+    runSteps(guard.measure(txnOf([...deleted.map((key) => remove(key)), put("/e/z", 1)])));
+  const isOutdated = (demands) => guard.admit(demands, newTestCall()) === errRequestTooManyRequests;
+  const last = measure();
+  expect([measure("/e/1"), measure("/e/2", "/e/1"), measure("/e/2")].map(isOutdated)).toEqual([
+    false,
+    true,
+    false,
+  ]);
+  world.set("/f/", 100);
+  expect(isOutdated(last)).toBe(true);
+});
+
+test("an exhausted rate does not reject deletes beside puts under another quota", () => {
+  const world = new QuotaWorld().start();
+  world.set("/e/", 0, 1);
+  world.set("/f/", 100);
+  world.put("/e/1");
+  expect(world.put("/e/1").error.message).toEndWith("cairn ctl quota set /e/ --rate=N/s");
+  expect(world.outcome(world.txn([remove("/e/1"), put("/f/1", 1)]))).toBe("");
+});
+
+test("the response to a change has the quota with its use, once the keys are counted", () => {
+  const world = new QuotaWorld().start();
+  world.put("/e/1");
+  world.set("/a/", 100);
+  const prefix = utf8("/e/");
+  const quotas = [9, 0].map((limit_bytes) => {
+    const call = newTestCall();
+    world.member.services.settings.prefixQuotaSet(
+      { prefix, limit_bytes, puts_per_second: 0 },
+      call,
+    );
+    world.run();
+    return call.response.quota;
+  });
+  expect(quotas).toEqual([
+    { prefix, limit_bytes: 9, puts_per_second: 0, used_bytes: 5, refused: 0 },
+    { prefix },
+  ]);
+  expect(world.set("/e/", 0)).toContain("has no quota");
+  expect(world.set("/e/", 1, -1)).toContain("must not be negative");
+  expect(world.set(filled(1024), 1)).toBe("");
+});
+
+test("calls fail without a leader, and a proposed quota counts until its last proposal has failed", () => {
+  const proposer = new RecordingProposer();
+  const service = new MemberPrefixQuotas({
+    guard: { uses: () => [] },
+    reads: { wait: (done) => done(errNoLeader) },
+    proposer,
+  });
+  const send = (name, method = "prefixQuotaSet") => {
+    const call = newTestCall();
+    service[method]({ prefix: utf8(`${name}`), limit_bytes: 1, puts_per_second: 0 }, call);
+    return call;
+  };
+  expect(send("", "prefixQuotaList").error).toBe(errNoLeader);
+  const calls = [0, ...new Array(100).keys()].map((name) => send(name));
+  for (const at of [0, 1]) {
+    expect(send("new").error.message).toContain("already 100 quotas");
+    proposer.waiters[at].fail(errNoLeader);
+    expect(calls[at].error).toBe(errNoLeader);
+  }
+  expect(send("new").error).toBeNull();
 });

@@ -41,3 +41,13 @@ test("the alarm is raised again if its proposal was rejected or lost", () => {
   alarm.raise();
   expect(proposer.proposed.length).toBe(2);
 });
+
+test("raising and disarming the alarm are logged", () => {
+  const { logger, alarm } = setup();
+  alarm.raise();
+  alarm.disarm(8n, () => {});
+  expect(logger.lines).toMatchObject([
+    { message: expect.stringContaining("raising NOSPACE"), fields: { "quota-bytes": 1000 } },
+    { message: expect.stringContaining("disarming NOSPACE") },
+  ]);
+});

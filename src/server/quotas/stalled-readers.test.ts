@@ -1,5 +1,8 @@
-import { expect, test } from "bun:test";
+import { expect, mock, test } from "bun:test";
+import { RecordingLogger } from "../../io/testing/recording-logger.ts";
+import { SimClock } from "../../io/testing/sim-clock.ts";
 import { MemberWorld } from "../testing/member-world.ts";
+import { StalledReaders } from "./stalled-readers.ts";
 import { errorOf, VALUE } from "./testing/writes.ts";
 
 const QUOTA_BYTES = 500_000;
@@ -68,3 +71,37 @@ test("a stalled transfer is ended before it fills the disk, and the file shrinks
   expect(database.sizeBytes()).toBeLessThan(4.5 * 2 ** 20);
   expect(database.openReadTransactions()).toBe(0);
 });
+
+test.each([
+  [49, false, null],
+  [50, false, 30],
+  [74, false, 30],
+  [75, false, 2],
+  [1, true, 2],
+])(
+  "with %i percent of the quota pinned (memory is short: %p), a transfer may stall for %p seconds",
+  (pinnedBytes, lacksMemory, seconds) => {
+    const [clock, logger, transfer] = [
+      new SimClock(),
+      new RecordingLogger(),
+      { reads: 0, revoke: mock() },
+    ];
+    const database = { transfers: new Set([transfer]), pinnedBytes: () => pinnedBytes };
+    const readers = new StalledReaders({
+      account: { limits: { quotaBytes: 100 } },
+      database,
+      lacksMemory: () => lacksMemory,
+      clock,
+      logger,
+    });
+    for (let second = 0; second < 60 && transfer.revoke.mock.calls.length === 0; second++) {
+      readers.check();
+      clock.advance(1000);
+    }
+    const line = {
+      message: expect.stringContaining("stalled transfer"),
+      fields: { "stalled-seconds": seconds, "pinned-bytes": pinnedBytes },
+    };
+    expect(logger.lines).toMatchObject(seconds === null ? [] : [line]);
+  },
+);

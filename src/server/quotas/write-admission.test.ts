@@ -1,13 +1,21 @@
-import { expect, test } from "bun:test";
+import { describe, expect, mock, test } from "bun:test";
 import {
   EtcdError,
+  errMemoryFull,
   errNoSpace,
   errPermissionDenied,
   errRequestTooManyRequests,
+  errTimeout,
 } from "../../api/index.ts";
 import { utf8 } from "../../base/bytes.ts";
+import { runPaced } from "../../io/testing/with-budget.ts";
+import { many, put, txnOf } from "../../state/machine/testing/operations.ts";
 import { MemberWorld } from "../testing/member-world.ts";
+import { newObservableCall, newTestCall } from "../testing/test-call.ts";
+import { gettersOf } from "./testing/getters.ts";
 import { errorOf, fill, hasAlarm, send } from "./testing/writes.ts";
+import { errDiskFull } from "./waiting-writes.ts";
+import { WriteAdmission } from "./write-admission.ts";
 
 const REWRITE = { key: utf8("key"), ignore_value: true };
 const rewrites = (length) => Array.from({ length }, (_, i) => ({ request_put: rewriteOf(i) }));
@@ -94,4 +102,139 @@ test("a write that has waited is rejected if the member no longer serves writes"
   const rejection = new EtcdError(9, "diverged");
   Object.defineProperty(world.member.parts.divergence, "rejection", { value: rejection });
   expect([errorOf(world, call), store.revision()]).toEqual([rejection, revision]);
+});
+
+describe("a write of 100 bytes", () => {
+  function setup(given) {
+    const facts = {
+      method: "Put",
+      cost: 100,
+      rewritten: 0,
+      quota: 1e6,
+      memory: 1e6,
+      stored: 1e6,
+      isActive: false,
+      awaitsDisk: false,
+      isTight: false,
+      isRepeat: false,
+      isOn: true,
+      ...given,
+    };
+    const prefixes = { demands: new Map(facts.hasQuota ? [[1, 1]] : []) };
+    const parts = {
+      account: {
+        limits: facts,
+        pendingRewriteBytes: 7,
+        fitsQuota: (bytes) => bytes <= facts.quota,
+        reserve: mock(),
+        release: mock(),
+      },
+      alarm: gettersOf(facts, { raise: mock() }),
+      reclaimer: gettersOf(facts, { canRelieve: mock(() => false) }),
+      disks: gettersOf(facts),
+      proposer: gettersOf(facts),
+      recordExpiry: { noteRejection: mock() },
+      memory: {
+        refuse: (_call, bytes) => (bytes > facts.memory ? errMemoryFull : null),
+        refuseStored: (bytes) => (bytes > facts.stored ? errMemoryFull : null),
+      },
+      store: { bytesOf: () => 1 },
+      prefixQuotas: {
+        isOn: () => facts.hasQuota,
+        measurePut: () => prefixes,
+        *measure() {
+          yield* [];
+          return prefixes;
+        },
+      },
+      access: gettersOf(facts, {
+        refuse: mock((_context, need) =>
+          need.some(({ key }) => key.length > 1) ? errPermissionDenied : null,
+        ),
+      }),
+    };
+    const admission = new WriteAdmission(parts);
+    const admit = (call) =>
+      admission.admit({ method: facts.method, costOf: () => facts.cost }, {}, call, call, {
+        rewrittenBytes: facts.rewritten,
+        prefixes: null,
+      });
+    return { ...parts, admission, admit };
+  }
+
+  test.each([
+    [{ quota: 99 }, "quota", errNoSpace, 1],
+    [{ quota: 99, isRepeat: true, method: "LeaseGrant" }, "quota", errNoSpace, 1],
+    [{ isActive: true, compactsWhenFull: true }, "quota", errNoSpace, 0],
+    [{ rewritten: 20, quota: 126 }, "quota", errRequestTooManyRequests, 0],
+    [{ awaitsDisk: true }, "disk", errDiskFull, 0],
+    [{ memory: 99 }, "memory", errMemoryFull, 0],
+    [{ rewritten: 20, stored: 26 }, "stored values", errMemoryFull, 0],
+  ])("with %j exceeds the %s, and reserves nothing", (facts, limit, error, alarms) => {
+    const { admit, reclaimer, alarm, recordExpiry, account } = setup(facts);
+    const call = newTestCall();
+    expect([admit(call), call.error, reclaimer.canRelieve.mock.calls[0][0]]).toEqual([
+      null,
+      error,
+      limit,
+    ]);
+    expect(alarm.raise).toHaveBeenCalledTimes(alarms);
+    expect(recordExpiry.noteRejection).toHaveBeenCalledTimes(alarms);
+    expect(account.reserve).not.toHaveBeenCalled();
+  });
+
+  test.each([
+    [{ quota: 100, stored: 0, isActive: true }, []],
+    [{ quota: 0, isRepeat: true }, []],
+    [{ cost: 0, awaitsDisk: true }, []],
+    [{ cost: 16_383 }, []],
+    [{ cost: 16_384 }, [[16_384, 0]]],
+    [{ isTight: true }, [[100, 0]]],
+    [{ rewritten: 20, quota: 127, memory: 100, stored: 27 }, [[120, 20]]],
+  ])("with %j proceeds, and holds %j until either outcome", (facts, reserved) => {
+    for (const [call, outcome, kept] of [
+      [newObservableCall(), "succeed", REWRITE],
+      [newTestCall(), "fail"],
+    ]) {
+      const { admit, account } = setup(facts);
+      const waiter = admit(call);
+      waiter.keepRequest?.(REWRITE);
+      expect([account.reserve.mock.calls, account.release.mock.calls]).toEqual([reserved, []]);
+      waiter[outcome](errTimeout);
+      expect([account.release.mock.calls, call.answered, call.keptRequest]).toEqual([
+        reserved,
+        true,
+        kept,
+      ]);
+    }
+  });
+
+  test.each([
+    [{ hasQuota: true }, false, 1],
+    [{}, true, 1],
+    [{}, false, 0],
+    [{ hasQuota: true, isOn: false }, true, 0],
+  ])(
+    "with %j and ignore_value %p has its permission checked %i times",
+    (facts, ignore_value, count) => {
+      const { admission, access } = setup(facts);
+      const request = txnOf([put("denied", { ignore_value })]);
+      expect(admission.measureTxn(request, {}) === null).toBe(count > 0);
+      expect(admission.measurePut(request.success[0].request_put, {}) === null).toBe(
+        facts.isOn !== false,
+      );
+      expect(access.refuse).toHaveBeenCalledTimes(2 * count);
+    },
+  );
+
+  test.each([0, 31, 32, 95, -1])(
+    "has each permission checked once, in steps (denied: %i)",
+    (denied) => {
+      const { admission, access } = setup({ hasQuota: true });
+      const request = txnOf(many(96, (i) => put(i === denied ? "denied" : "a")));
+      const { result } = runPaced(admission.measureTxnInSteps(request, {}), 32, 40);
+      expect(result === null).toBe(denied >= 0);
+      for (const [, need] of access.refuse.mock.calls) expect(need).toHaveLength(32);
+    },
+  );
 });
