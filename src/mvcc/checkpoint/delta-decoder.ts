@@ -107,7 +107,8 @@ export class DeltaDecoder {
     older.length = 0;
     let main = newest;
     if ((flags & FLAG_OLDER) !== 0) {
-      for (let left = numbers.next(); left > 0 && !numbers.isOver; left--) {
+      for (let left = numbers.next(); left > 0; left--) {
+        if (numbers.isOver) return false;
         main -= numbers.next();
         const sub = numbers.next();
         older.push(main, sub % 2 === 1 ? (((sub - 1) / 2) | TOMBSTONE_BIT) >>> 0 : sub / 2);
