@@ -2,7 +2,7 @@
 import { expect, test } from "bun:test";
 import fc from "fast-check";
 import { encodeRangeResponse, ProtoWriter } from "../api/index.ts";
-import { runSteps } from "../base/budget.ts";
+import { budget, runSteps } from "../base/budget.ts";
 import { concatBytes, utf8 } from "../base/bytes.ts";
 import { openTestDatabase } from "../database/testing/open-test-database.ts";
 import { runs } from "../io/testing/test-seed.ts";
@@ -151,4 +151,53 @@ test("blocks stay below their bound, and those used last stay", () => {
     expect(blocks.find(leaves[0]!, LATEST, 1)).toBe(first);
   }
   expect(blocks.find(leaves[1]!, LATEST, 1)).toBeNull();
+});
+
+/** Returns the blocks of one leaf with 32 keys of revision 2. Such a block takes 1,152 bytes. */
+function oneLeaf({ valueBytes = 0, readUnits = 0, bytesMax = 1152 }) {
+  const index = new KeyIndex({ hashSeed: 1 });
+  for (let i = 0; i < 32; i++) index.put(0, keyOf(i), 2, i, false, valueBytes);
+  const reads = [];
+  const record = (main, sub) => {
+    budget.spend(readUnits);
+    reads.push(sub);
+    return Uint8Array.of(main, sub);
+  };
+  return { index, reads, blocks: new RecordBlocks(index, record, bytesMax) };
+}
+
+test.each([
+  [{ valueBytes: 32_763, readUnits: 78 }, 2, 32, 1152],
+  [{ valueBytes: 32_764 }, 2, 32, 0],
+  [{ readUnits: 79 }, 2, 32, 0],
+  [{ bytesMax: 1151 }, 2, 32, 0],
+  [{}, 1, 32, 0],
+  [{}, 2, 31, 0],
+])(
+  "with %j, a read at revision %i of %i records caches %i bytes",
+  (options, revision, count, bytes) => {
+    const { blocks } = oneLeaf(options);
+    blocks.find(1, revision, count);
+    blocks.setLimit(1152);
+    expect([blocks.bytes, blocks.find(1, 1, count)]).toEqual([bytes, null]);
+    blocks.setLimit(1151);
+    expect([blocks.bytes, blocks.bytesMax]).toEqual([0, 1151]);
+  },
+);
+
+test.each([
+  [5, 2, 40],
+  [5, 3, 5],
+  [32, 3, 0],
+])("a block notices a put of key %i at %i.%i", (key, main, sub) => {
+  const { index, blocks, reads } = oneLeaf({ bytesMax: 9000 });
+  blocks.find(1, LATEST, 32);
+  index.put(index.find(keyOf(key)), keyOf(key), main, sub, false, 0);
+  expect([...blocks.find(1, LATEST, 32).bytes.subarray(4 * key + 2, 4 * key + 4)]).toEqual([
+    main,
+    sub,
+  ]);
+  expect(reads).toHaveLength(33);
+  blocks.clear();
+  expect([blocks.bytes, blocks.find(1, LATEST, 1)]).toEqual([0, null]);
 });

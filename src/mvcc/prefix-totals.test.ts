@@ -4,13 +4,14 @@ import { openTestDatabase } from "../database/testing/open-test-database.ts";
 import { FaultDisk } from "../io/testing/fault-disk.ts";
 import { SeededRandom } from "../io/testing/seeded-random.ts";
 import { forEachSeed } from "../io/testing/test-seed.ts";
-import { withBudget } from "../io/testing/with-budget.ts";
+import { runPaced, stepsOf, withBudget } from "../io/testing/with-budget.ts";
 import { KeyIndex } from "./key-index/index.ts";
 import { PrefixTotals } from "./prefix-totals.ts";
 import { RecordReader } from "./record.ts";
 import { StoreLoader } from "./restore.ts";
 import { Store } from "./store.ts";
 import { checkpointSource } from "./testing/checkpoint-bytes.ts";
+import { newTestStore, numbered } from "./testing/test-store.ts";
 
 const PREFIXES = ["/", "/a", "/a/", "/a/x", "/b/", "/b/\xff", "0"].map(utf8);
 const KEYS = ["/a", "/a/", "/a/x", "/a/x/1", "/a/y", "/ab", "/b", "/b/1", "/b/\xff1", "/c", "0"];
@@ -174,4 +175,35 @@ test("a prefix that is named again keeps its total", () => {
   expect(totals.get(utf8("/a/"))!.bytes).toBe(5);
   expect(totals.get(utf8("/"))!.isCounted()).toBe(false);
   expect(totals.find(OPEN_END)).toBeNull();
+});
+
+test("keys are counted in steps, and the settled total leaves out an open transaction", () => {
+  const { store, put, replace } = newTestStore();
+  const totals = store.totals();
+  put(numbered(500), 5);
+  totals.setPrefixes([]);
+  expect([totals.isOn, totals.isCounted]).toEqual([false, true]);
+  for (const restart of [
+    () => totals.setPrefixes([utf8("k")]),
+    () => totals.setPrefixes([utf8("k"), utf8("z")]),
+    replace,
+  ]) {
+    restart();
+    expect(totals.isCounted).toBe(false);
+    withBudget(0, () => store.countStep());
+    put(numbered(3), 6);
+    runPaced(
+      stepsOf(() => store.countStep()),
+      16,
+      20,
+    );
+    expect([totals.isCounted, totals.list()[0].bytes]).toEqual([true, 5003]);
+  }
+  put("k", 6);
+  const transaction = store.beginTransaction();
+  transaction.deleteRange(utf8("k1498"), OPEN_END);
+  const settledBytes = () => totals.list()[0].settledBytes(store.revision());
+  expect(settledBytes()).toBe(5010);
+  transaction.end();
+  expect(settledBytes()).toBe(4990);
 });

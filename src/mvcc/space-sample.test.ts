@@ -2,7 +2,9 @@ import { expect, test } from "bun:test";
 import { budget } from "../base/budget.ts";
 import { utf8 } from "../base/bytes.ts";
 import { openTestDatabase } from "../database/testing/open-test-database.ts";
+import { runPaced, stepsOf } from "../io/testing/with-budget.ts";
 import { Store } from "./store.ts";
+import { newTestStore, numbered } from "./testing/test-store.ts";
 
 function openStore() {
   const database = openTestDatabase();
@@ -83,3 +85,40 @@ test("on a slow disk, a sample reads few pages, and one in each step", () => {
   expect(readsByStep.length).toBeLessThan(50);
   expect(Math.abs(bytes - 1.1e6)).toBeLessThan(errorBytes);
 });
+
+test("a store without history is measured exactly, from the index, and lists a thousand prefixes", () => {
+  const { database, store, put, remove, compact } = newTestStore();
+  put(["gone/a", "tiny/", ...numbered(1010).map((name) => `${name}/`)], 4);
+  put(["large/a", "large/b"], 43);
+  compact(remove("gone/a"));
+  database.probedFile = null;
+  const sample = store.beginSpaceSample();
+  runPaced(stepsOf(() => sample.step()));
+  const [first, ...others] = sample.result();
+  expect(first).toEqual({ prefix: "large/", bytes: 200, errorBytes: 0, keys: 2 });
+  expect(others.map(({ bytes }) => bytes)).toEqual(new Array(999).fill(60));
+});
+
+test.each([5, 12, 30])(
+  "each of %i old versions in a small file counts once, unless it is compacted",
+  (count) => {
+    const { database, store, put, remove, compact } = newTestStore();
+    const key = "a/".padEnd(200, "k");
+    for (let i = 0; i < 9; i++) put([key, "b/gone"], 750);
+    remove("b/gone");
+    const revision = put(key, 750);
+    for (let i = 0; i < count; i++) put(key, 750);
+    database.commitNow();
+    database.openSnapshot();
+    compact(revision);
+    const sample = store.beginSpaceSample();
+    runPaced(
+      stepsOf(() => sample.step()),
+      90,
+      50,
+    );
+    expect(sample.result()).toEqual([
+      { prefix: "a/", bytes: expect.closeTo(1000 * (count + 1), -3), errorBytes: 0, keys: 1 },
+    ]);
+  },
+);

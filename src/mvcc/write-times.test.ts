@@ -1,4 +1,6 @@
 import { expect, test } from "bun:test";
+import { utf8 } from "../base/bytes.ts";
+import { decodeCbor } from "../base/cbor.ts";
 import { openTestDatabase } from "../database/testing/open-test-database.ts";
 import { FaultDisk } from "../io/testing/fault-disk.ts";
 import { WriteTimes } from "./write-times.ts";
@@ -113,3 +115,76 @@ test("only the latest steps of the clock are searched", () => {
   expect(at(150, 3000)).toEqual({ knownFrom: expect.any(Number) });
   expect(at(2070, 3000)).toBe(199);
 });
+
+function rowsOf(database) {
+  const rows = [];
+  database.forEach("meta", (key, value) => {
+    if (Buffer.from(key).includes("cairnWriteTimes"))
+      rows.push([...new Float64Array(value.slice().buffer)]);
+  });
+  return rows;
+}
+
+test("a row has the term and one mark for each second with writes", () => {
+  const database = openTestDatabase();
+  const times = new WriteTimes(database);
+  times.noteLeader(1, 4, 0);
+  expect(rowsOf(database)).toEqual([[4, 1, -1]]);
+  for (const [second, revision] of [
+    [100, 1],
+    [100, 2],
+    [101, 3],
+    [102, 3],
+  ])
+    times.note(second, revision, NONE);
+  times.noteLeader(5, 6, 4);
+  expect(rowsOf(database)).toEqual([[6, 1, 100, 3, 102, 5, -102]]);
+  for (const revision of [5, 5, 7]) times.noteStep(revision);
+  expect(decodeCbor(database.get("meta", utf8("cairnClockSteps")))).toEqual([5, 7]);
+});
+
+test.each([
+  [128, false, [128, 3]],
+  [129, false, [3]],
+  [129, true, [128, 3]],
+])(
+  "after a compaction at %i (keeping its times: %p), the rows have %j marks",
+  (compactRevision, keeps, counts) => {
+    const database = openTestDatabase();
+    const times = new WriteTimes(database, keeps);
+    for (let revision = 1; revision <= 131; revision++)
+      times.note(1000 + revision, revision, revision < 131 ? NONE : compactRevision);
+    expect(rowsOf(database).map((row) => (row.length - 1) / 2)).toEqual(counts);
+    times.note(5, 132, NONE);
+    expect(rowsOf(database)).toEqual([[0, counts.length === 2 ? 1 : 129, 5]]);
+  },
+);
+
+test.each([
+  [99, NONE, { knownFrom: 100 }],
+  [99, 5, "compacted"],
+  [100, 5, 5],
+  [100, 6, "compacted"],
+  [101, 8, 8],
+])(
+  "if times begin at second 100 after revision 5, second %i with a compaction at %i gives %j",
+  (second, compactRevision, found) => {
+    const { times, at } = setup();
+    times.note(100, 5, NONE);
+    expect(at(second, 8, compactRevision)).toEqual(found);
+  },
+);
+
+test.each([
+  [[4, 6, 8, 5, 7, 9], 20, "111125?367"],
+  [[4, 8, 2, 3], 5, "1145??2255"],
+  [[4, 6, 4, 6], 7, "1111??5555"],
+  [[7, 9, 4, 8, 2, 6], 7, "1166????27"],
+])(
+  "after writes at %j, at second %i, the first ten seconds have the revisions %s",
+  (seconds, now, expected) => {
+    const at = writtenAt(seconds);
+    const found = Array.from({ length: 10 }, (_, i) => at(i + 1, now));
+    expect(found.map((each) => (each.knownFrom ? "?" : each)).join("")).toBe(expected);
+  },
+);

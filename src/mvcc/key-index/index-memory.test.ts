@@ -87,3 +87,15 @@ test("the hash table grows one small segment at a time", () => {
   expect(largestBytes).toBeGreaterThan(0);
   expect(largestBytes).toBeLessThan(index.allocatedBytes() / 1000);
 });
+
+test("older revisions and the share of deleted keys count as history", () => {
+  const index = filled(4, 10);
+  // One chunk each of keys, entries and nodes, and the smallest hash table.
+  const bytes = MIB + 8192 * 36 + 65_536 + 32_768;
+  expect([index.allocatedBytes(), index.historyBytes()]).toEqual([bytes, 0]);
+  index.put(1, keyOf(0, 10), 3, 0, false, 7);
+  index.delete(1, keyOf(0, 10), 4, 0);
+  const olderBytes = index.allocatedBytes() - bytes;
+  expect([olderBytes, index.historyBytes()]).toEqual([2 * 65_536, olderBytes + bytes / 4]);
+  expect([index.changes, index.sizes.supersededBytes]).toEqual([6, 60 + 67 + 60]);
+});

@@ -348,3 +348,25 @@ test("KeyIndex puts thousands of new keys in order together, and changes of them
   expect(index.liveCount()).toBe(5000 - 455 + 1);
   for (let i = 0; i < 5000; i++) expect(index.find(keyOf(i))).toBe(i + 1);
 });
+
+test("KeyIndex refuses changes that would break it, and its check notices wrong totals", () => {
+  const [index, key] = [new KeyIndex({ hashSeed: 1 }), utf8("a")];
+  const id = index.put(0, key, 2, 0, false, 0);
+  expect(() => index.beginLoad()).toThrow("only a fresh index");
+  expect(() => index.remove(id)).toThrow("only a tombstone");
+  index.delete(id, key, 3, 0);
+  expect(() => index.remove(id)).toThrow("only a tombstone");
+  expect(() => index.delete(id, key, 4, 0)).toThrow("does not live");
+  for (const sizes of [
+    { keyBytes: 1, valueBytes: 0 },
+    { keyBytes: 0, valueBytes: 1 },
+  ]) {
+    Object.assign(index.sizes, sizes);
+    expect(() => index.check()).toThrow("total sizes disagree");
+  }
+  for (const [main, version] of [
+    [2 ** 48, 1],
+    [5, 2 ** 48],
+  ])
+    expect(() => index.restored.add(key, main, 0, 1, version, false, 0)).toThrow("beyond 2^48");
+});

@@ -410,11 +410,6 @@ export class KeyIndex {
     this.#history.forEachDescending(this.#entries.history(id), since, visit);
   }
 
-  /** Returns the number of a key's revisions before its latest one. */
-  olderCount(id: number): number {
-    return this.#history.count(this.#entries.history(id));
-  }
-
   subAndTombstone(id: number): number {
     return this.#entries.subAndTombstone(id);
   }

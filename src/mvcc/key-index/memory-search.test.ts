@@ -23,3 +23,24 @@ test("bytes are found in parts of a memory, in whatever order those are asked fo
     ),
   );
 });
+
+test.each([0, 4094, 4095, 4096, 4097, 8997])(
+  "a single match at %i is found exactly in the parts that contain it",
+  (at) => {
+    const memory = Buffer.alloc(9000).fill("abc", at, at + 3);
+    const search = new MemorySearch(Buffer.from("abc"));
+    const parts = [
+      [0, at + 2],
+      [0, at + 3],
+      [at + 1, 9000],
+      [at, at + 3],
+    ];
+    expect(parts.map((each) => search.isWithin(memory, ...each))).toEqual([
+      false,
+      true,
+      false,
+      true,
+    ]);
+    expect(search.isWithin(Buffer.alloc(9000), at, at + 3)).toBe(false);
+  },
+);

@@ -32,7 +32,6 @@ test("RevisionHistory agrees with a list across blocks and segments", () => {
         const visited = [];
         history.forEachDescending(entry.head, 0, (main) => visited.push(main));
         expect(visited.reverse()).toEqual(entry.mains);
-        expect(history.count(entry.head)).toBe(entry.mains.length);
         expect(history.findAtOrBefore(entry.head, (entry.mains[0] ?? next) - 1)).toBeFalse();
         const isFound = (main) =>
           history.findAtOrBefore(entry.head, main) &&
@@ -71,7 +70,39 @@ test("the memory of one long history and of many short ones is released", () => 
   expect(history.allocatedBytes()).toBeLessThan(200_000 * 13.5);
   const short = Array.from({ length: 50_000 }, (_, i) => pushRange(history, 0, i, 1 + (i % 3)));
   for (const head of short) history.freeAll(head);
-  const head = history.trim(long, 199_999, () => false);
-  expect(history.count(head)).toBe(2);
+  history.trim(long, 199_999, () => false);
+  expect(history.revisionCount()).toBe(2);
   expect(history.allocatedBytes()).toBeLessThanOrEqual(256 * 1024);
 });
+
+test.each([
+  [0, 1024],
+  [1, 1023],
+  [511, 513],
+  [512, 512],
+  [513, 511],
+  [1024, 0],
+  [1025, 0],
+])(
+  "after a trim through %i, full segments hold %i revisions, and walks end where they should",
+  (through, inSegments) => {
+    const history = new RevisionHistory();
+    const full = pushRange(history, 0, 1, 1090);
+    const head = history.trim(full, through, () => true);
+    expect([
+      history.revisionCount(),
+      history.allocatedBytes() % 65_536,
+      history.newestMain(head),
+    ]).toEqual([1090 - through, 12 * inSegments, 1090]);
+    for (const since of [0, 512, 600, 1089]) {
+      let count = 0;
+      history.forEachDescending(head, since, () => count++);
+      expect(count).toBe(1090 - Math.max(since, through));
+    }
+    history.findAtOrBefore(head, 1090);
+    while (history.stepBack()) expect(history.foundSub).toBe(history.foundMain % 7);
+    expect(history.foundMain).toBe(Math.max(1025, through + 1));
+    for (const each of [head, 0]) history.freeAll(each);
+    expect([history.revisionCount(), history.allocatedBytes()]).toEqual([0, 2 * 65_536]);
+  },
+);

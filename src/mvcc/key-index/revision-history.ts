@@ -83,16 +83,6 @@ export class RevisionHistory {
     return this.#findIn(segment, 0, segment.length / REVISION_WORDS, revision) >= 0;
   }
 
-  /** Returns the number of revisions of this reference. */
-  count(head: number): number {
-    if (head === 0) return 0;
-    const count = this.#chunks[head >>> CHUNK_BITS]![head & CHUNK_MASK]!;
-    const segments = this.#segmentsOf(head);
-    if (segments === undefined) return count;
-    // Only the oldest segment can have been trimmed.
-    return count + segments[0]!.length / REVISION_WORDS + ((segments.length - 1) << CLASS_MAX);
-  }
-
   /** Returns the newest revision of a reference that is not 0. */
   newestMain(head: number): number {
     const chunk = this.#chunks[head >>> CHUNK_BITS]!;

@@ -53,3 +53,26 @@ test("IntervalMap stays flat when intervals come in order", () => {
   }
   // A list of that many nodes would be deeper than the stack.
 });
+
+test.each([
+  ["ascending", (i) => i],
+  ["descending", (i) => -i],
+  ["converging", (i) => (i % 2 === 0 ? i : 999 - i)],
+  ["scattered", (i) => (i * 97) % 255],
+])("after %s changes, every lookup compares few intervals", (_, startOf) => {
+  const map = new IntervalMap();
+  const starts = Array.from({ length: 255 }, (_, i) => startOf(i) + 1000);
+  for (const start of starts) map.set(start, start + 1, start);
+  for (const depthMax of [10, 6]) {
+    for (const start of starts) {
+      let compared = 0;
+      // Every comparison with this key converts it to a number.
+      const key = { valueOf: () => ++compared && start + 0.5 };
+      map.get(key, key);
+      expect(compared).toBeLessThanOrEqual(depthMax);
+      expect(map.nextContaining(key, 0, 0)).toBe(start);
+      expect(compared).toBeLessThanOrEqual(5 * depthMax);
+    }
+    for (const start of starts.splice(20)) map.delete(start, start + 1);
+  }
+});

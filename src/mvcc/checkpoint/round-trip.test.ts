@@ -1,0 +1,210 @@
+// An index that is loaded from a checkpoint equals one that is built from the rows, for every kind of entry.
+import { expect, spyOn, test } from "bun:test";
+import { concatBytes, utf8, utf8Text } from "../../base/bytes.ts";
+import { crc32c } from "../../base/crc32c.ts";
+import { openTestDatabase } from "../../database/testing/open-test-database.ts";
+import { longestStep, runPaced, stepsOf, withBudget } from "../../io/testing/with-budget.ts";
+import { encodeRecord } from "../record.ts";
+import { StoreLoader } from "../restore.ts";
+import { checkpointSegment, checkpointSource } from "../testing/checkpoint-bytes.ts";
+import { ALL_KEYS, newTestStore, numbered } from "../testing/test-store.ts";
+import { encodeEndMark } from "./format.ts";
+
+function load(database, bytes) {
+  const lines = [];
+  const onCheckpointIgnored = (reason) => lines.push(reason);
+  const loader = new StoreLoader({
+    database,
+    checkpoint: bytes && checkpointSource(bytes),
+    onCheckpointIgnored,
+  });
+  longestStep(() => loader.step());
+  const { index } = loader.core(database);
+  index.scan(...ALL_KEYS, true, (id) => {
+    const fields = ["mod", "subAndTombstone", "create", "version", "valueBytes", "isLeased"].map(
+      (field) => index[field](id),
+    );
+    index.forEachOlder(id, 0, (main, sub) => fields.push(main, sub));
+    return lines.push(`${utf8Text(index.copyKey(id))} ${fields}`) > 0;
+  });
+  const leases = [];
+  longestStep(() => loader.leaseStep((key, lease) => leases.push(`${utf8Text(key)} ${lease}`)));
+  return { lines: [...lines, ...leases.sort()], extent: loader.checkpointExtent };
+}
+
+function expectLoaded(database, segments) {
+  const bytes = concatBytes(segments);
+  const { lines, extent } = load(database, bytes);
+  expect(lines).toEqual(load(database).lines);
+  expect(extent).toMatchObject({ bytes: bytes.length, wholeBytes: segments[0].length });
+}
+
+/** Writes keys that are plain, long, leased, deleted, recreated, and changed often or twice in a revision. */
+function writeAllKinds({ put, remove }, prefix) {
+  const named = (...names) => names.map((name) => prefix + name);
+  put(
+    named(
+      "plain",
+      "deleted",
+      "gone",
+      "back",
+      ...[127, 255, 1021, 1022, 3000].map((length) => "x".repeat(length)),
+      "xy",
+    ),
+    128,
+  );
+  put(named("leased", "freed"), 2, -5n);
+  remove(named("deleted", "back"));
+  remove(named("gone"));
+  put(named("freed", "back", "twice", "twice"));
+  put(named("twice"));
+  for (let i = 0; i < 129; i++) put(named("busy"));
+}
+
+test.each([
+  [0, 387478197],
+  [2 ** 32 - 140, 3409447056],
+])(
+  "segments after revision %d keep their format, with any budget and under later writes",
+  (start, checksum) => {
+    const fixture = newTestStore();
+    const { database, store } = fixture;
+    if (start > 0) store.raise(start);
+    fixture.compact();
+    const segments = [];
+    for (const prefixes of ["b", "abc", "c"]) {
+      const since = store.checkpointRevision();
+      for (const prefix of prefixes) writeAllKinds(fixture, prefix);
+      segments.push(checkpointSegment(store, since));
+      const parts = [];
+      const writer = store.beginCheckpoint({ write: (bytes) => parts.push(bytes.slice()) }, since);
+      expectLoaded(database, segments);
+      fixture.put(["bplain", "bdeleted", "aplain", `later${since}`], 9, 3n);
+      fixture.remove("bleased");
+      runPaced(
+        stepsOf(() => writer.step() === "done"),
+        22,
+        since === 0 ? 0 : 5,
+      );
+      expect(concatBytes(parts)).toEqual(segments.at(-1));
+    }
+    expectLoaded(database, segments);
+    expect(crc32c(concatBytes(segments))).toBe(checksum);
+  },
+);
+
+test.each([127, 128, 16_384, 2 ** 31 - 1, 2 ** 33])(
+  "every number of an entry may be %d",
+  (number) => {
+    const database = openTestDatabase();
+    const append = (name, main, sub, lease) => {
+      const record = encodeRecord(
+        utf8(name),
+        main - number,
+        main,
+        number,
+        new Uint8Array(number % 20_000),
+        lease,
+      );
+      database.appendRevision(main, sub, false, record);
+    };
+    append("first", number + 2, 0, 0n);
+    const first = checkpointSegment(newTestStore({ database }).store);
+    append("plain", number + 3, number % 2 ** 31, 0n);
+    append("leased", 2 * number + 3, number % 2 ** 31, 1n);
+    const { store } = newTestStore({ database });
+    expectLoaded(database, [first, checkpointSegment(store, number + 2)]);
+    expectLoaded(database, [checkpointSegment(store)]);
+  },
+);
+
+test.each(["plain", "leased", "changed"])(
+  "%s keys that exceed a chunk of the index are split into blocks",
+  (kind) => {
+    const { database, store, put } = newTestStore();
+    const names = numbered(36).flatMap((name) => [name, name.padEnd(30_000, ".")]);
+    put(names, 1, kind === "leased" ? 1n : 0n);
+    if (kind === "changed") put(names);
+    const parts = [];
+    const writer = store.beginCheckpoint({ write: (bytes) => parts.push(bytes.slice()) });
+    longestStep(() => writer.step() === "done");
+    expect(parts.map(({ length }) => length >> 18)).toEqual([0, 1, 1, 1, 1, 0]);
+    expectLoaded(database, [concatBytes(parts)]);
+  },
+);
+
+test.each(["sweep", "unfinished sweep", "restart", "restart with the file"])(
+  "a delta is right for keys that were compacted away and came back, after: %s",
+  (event) => {
+    let fixture = newTestStore();
+    const { database } = fixture;
+    fixture.put(["a", "b", "c", "d", "e"]);
+    fixture.remove(["b", "d"]);
+    const since = fixture.put("e");
+    if (event !== "sweep") fixture.store.scheduleCompaction(since);
+    const first = checkpointSegment(fixture.store);
+    fixture.compact();
+    if (event.startsWith("restart"))
+      fixture = newTestStore({
+        database,
+        checkpoint: event === "restart" ? undefined : checkpointSource(first),
+      });
+    fixture.put(["b", "c"]);
+    expectLoaded(database, [first, checkpointSegment(fixture.store, since)]);
+  },
+);
+
+test("a delta is the same after a restart, and if the recent changes are no longer known", () => {
+  const { database, store, put } = newTestStore();
+  const since = put(numbered(100));
+  const first = checkpointSegment(store);
+  put(["k1000", "k1099", "new"]);
+  const lookups = spyOn(database, "getRevision");
+  const delta = checkpointSegment(store, since);
+  expect(lookups).not.toHaveBeenCalled();
+  for (const file of [first, concatBytes([first, delta])]) {
+    expect(
+      checkpointSegment(
+        newTestStore({ database, checkpoint: checkpointSource(file) }).store,
+        since,
+      ),
+    ).toEqual(delta);
+  }
+  expect(lookups.mock.calls.length).toBeWithin(40, 65);
+  for (const file of [
+    [first, delta.subarray(0, -12), encodeEndMark(2)],
+    [first, checkpointSegment(store, 3)],
+  ]) {
+    expect(load(database, concatBytes(file)).extent.revision).toBe(since);
+  }
+});
+
+test("a file that is ignored is named with its reason, and leaves no leases behind", () => {
+  const { database, store, put } = newTestStore();
+  put(["b", "a"], 1, 7n);
+  const file = checkpointSegment(store);
+  for (const [bytes, reason] of [
+    [file.subarray(0, 39), "is too short"],
+    [file.with(7, 0), "was written by another version of cairn"],
+    [file.with(9, 1), "has a corrupt header"],
+    [file.subarray(0, -1), "is truncated or corrupt"],
+    [concatBytes([file.subarray(0, -12), encodeEndMark(3)]), "is missing some blocks"],
+    [file, "belongs to another database or a later state of it"],
+  ])
+    expect(load(openTestDatabase(), bytes).lines).toEqual([reason]);
+  database.getRevision = () => undefined;
+  expect(load(database, file).lines[0]).toContain("does not have");
+});
+
+test("a writer needs a readable and durable revision of the current state, and ends once", () => {
+  const { store, put, replace } = newTestStore();
+  store.scheduleCompaction(put("a"));
+  const begin = (...revisions) => store.beginCheckpoint({ write() {} }, ...revisions);
+  expect(() => begin(1)).toThrow("follows the last compaction");
+  for (const revision of [1, 3]) expect(() => begin(0, revision)).toThrow("a readable revision");
+  const writers = [begin(), begin()];
+  expect([1, 2].map(() => withBudget(100, () => writers[0].step()))).toEqual(["waiting", "done"]);
+  replace();
+  expect(writers[1].step()).toBe("outdated");
+  for (const writer of writers) expect(() => writer.step()).toThrow("is not over");
+});

@@ -1,0 +1,148 @@
+import { expect, test } from "bun:test";
+import { utf8 } from "../../base/bytes.ts";
+import { numbered } from "../testing/test-store.ts";
+import { MIB, WatchFixture } from "../testing/watch-fixture.ts";
+
+const repeat = (count, item) => new Array(count).fill(item);
+/** Size of a record of which four make the largest response. */
+const QUARTER = MIB - 256 - 8;
+
+test.each([
+  ["2,048 events", [2047, 1, 1], 1, ["2048@4", "1@5"]],
+  ["whole revisions", [2047, 2], 1, ["2047@3", "2@4"]],
+  ["one revision of 2,048 events", [2048], 1, ["2048@3"]],
+  ["a larger revision in parts", [1, 2049, 1], 1, ["1@3", "large 2049@4", "1@5"]],
+  ["1,000 revisions", repeat(1001, 1), 1, ["1000@1002", "1@1003"]],
+  ["just under 4 MiB", [2, 2], QUARTER, ["4@4"]],
+  ["no byte more", [2, 2], QUARTER + 1, ["2@3", "2@4"]],
+  ["one event of any size", [1], 4 * MIB, ["1@3"]],
+])(
+  "for synced watchers and those that catch up, a response has %s",
+  (_, counts, bytes, expected) => {
+    const fixture = new WatchFixture();
+    fixture.stall();
+    const synced = fixture.watch();
+    for (const count of counts) fixture.write(repeat(count, "a"), bytes);
+    fixture.run();
+    const late = fixture.watch("a", "", { startRevision: 3 });
+    fixture.run();
+    expect([synced.seen, late.seen, fixture.source.pinCount]).toEqual([expected, expected, 0]);
+    const eventsTotal = 1 + 2 * counts.reduce((a, b) => a + b);
+    expect(fixture.hub.statistics()).toEqual({
+      streams: 2,
+      watchers: 2,
+      slowWatchers: 0,
+      eventsTotal,
+    });
+  },
+);
+
+test("a window ends at 4 MiB, even if the watcher wants little of it", () => {
+  const fixture = new WatchFixture();
+  fixture.stall();
+  const synced = fixture.watch("a", "");
+  for (const [key, bytes] of [
+    ["a", 1],
+    ["b", 4 * MIB - 2],
+    ["a", 1],
+    ["a", 1],
+  ])
+    fixture.write(key, bytes);
+  fixture.run();
+  const late = fixture.watch("a", "", { startRevision: 3 });
+  fixture.run();
+  for (const { seen } of [synced, late]) expect(seen).toEqual(["2@5", "1@6"]);
+});
+
+const SPAN = { events: [], span: { lowest: utf8("b"), highest: utf8("d") } };
+const FULL_WINDOW = { events: repeat(2048, { key: utf8("b"), kv: utf8("") }) };
+
+test.each([
+  ["bytes", 4, 4 * MIB, {}],
+  ["large revisions", 4, 1, SPAN],
+  ["events", 8, 1, FULL_WINDOW],
+])(
+  "waiting %s are dropped beyond %i windows, but their history stays pinned",
+  (_, count, bytes, batch) => {
+    const fixture = new WatchFixture();
+    const sink = fixture.watch("a", "");
+    for (const isOver of [false, false, true]) {
+      fixture.stall();
+      for (let i = 0; i < count; i++) fixture.write("b", bytes, batch);
+      if (isOver) fixture.write("a");
+      fixture.source.compact(fixture.source.revision());
+      fixture.run();
+      expect([fixture.source.changesRead > 0, fixture.source.pinCount]).toEqual([isOver, 0]);
+    }
+    expect(sink.seen).toEqual([`1@${fixture.source.revision()}`]);
+  },
+);
+
+test("only the watchers that overlap the span of a large revision leave the synced ones", () => {
+  const fixture = new WatchFixture();
+  const ranges = ["a", "b", "d", "e", "ab", "ac", "de", "e\0"];
+  const sinks = ranges.map(([key, end = ""]) => fixture.watch(key, end));
+  fixture.write(["b", "d"], 1, SPAN);
+  expect(ranges.filter((_, at) => sinks[at].watcher.state === "behind")).toEqual([
+    "b",
+    "d",
+    "ac",
+    "de",
+  ]);
+});
+
+test("previous values make a revision large only for the watchers that want them", () => {
+  const fixture = new WatchFixture();
+  fixture.source.previousBytes = 2 * MIB;
+  const sinks = [false, true].map((withPrevious) => fixture.watch("a", "z", { withPrevious }));
+  fixture.write(["a", "b"]);
+  fixture.source.compact(2);
+  fixture.run();
+  expect(sinks.map(({ seen }) => seen)).toEqual([["2@2"], ["large 2@2"]]);
+});
+
+test("the surveys of the last four large revisions are kept while a watcher is behind", () => {
+  const fixture = new WatchFixture();
+  const { source } = fixture;
+  const stuck = Object.assign(fixture.watch(), { writable: false });
+  for (let i = 0; i < 5; i++) fixture.write(["a", "b"], 4 * MIB);
+  const readsFrom = (startRevision) => {
+    source.changesRead = 0;
+    const { seen } = fixture.watch("x", "", { startRevision });
+    fixture.run();
+    expect(seen).toEqual([]);
+    return source.changesRead > 0;
+  };
+  expect([2, 3, 2, 6].map(readsFrom)).toEqual([true, false, true, false]);
+  fixture.hub.onStoreReplaced();
+  expect(readsFrom(6)).toBe(true);
+  stuck.set.close();
+  expect([6, 6].map(readsFrom)).toEqual([true, true]);
+});
+
+test("a long survey runs in steps, and lets other watchers catch up in between", () => {
+  const fixture = new WatchFixture();
+  fixture.write(numbered(100), 100 * 1024);
+  fixture.write("a");
+  const [far, near] = [2, 3].map((startRevision) => fixture.watch("a", "", { startRevision }));
+  near.deliver = () => near.seen.push(fixture.source.changesRead);
+  expect(fixture.run()).toBeLessThan(250);
+  expect(near.seen[0]).toBeWithin(80, 90);
+  expect(far.seen).toEqual(["1@3"]);
+});
+
+test("each kind of work gets an equal share of a step", () => {
+  const fixture = new WatchFixture();
+  fixture.stall();
+  const sinks = [0, 1].flatMap((startRevision) =>
+    numbered(150).map((key) => fixture.watch(key, "", { startRevision })),
+  );
+  for (const key of numbered(100))
+    sinks[0].set.create({ key: utf8(key), rangeEnd: utf8(""), startRevision: 0, id: 0 });
+  sinks[0].set.close();
+  fixture.write("a", 1, { events: [] });
+  fixture.hub.pump(11.7);
+  expect(fixture.hub.statistics().watchers).toBe(400 - 4);
+  expect(fixture.run(12)).toBeLessThan(18);
+  expect(fixture.hub.statistics()).toMatchObject({ watchers: 299, slowWatchers: 0 });
+});
