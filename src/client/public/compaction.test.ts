@@ -1,5 +1,5 @@
 // Readers that a compaction overtakes, on a member in the same process and in simulated time.
-import { expect, test } from "bun:test";
+import { expect, spyOn, test } from "bun:test";
 import { utf8 } from "../../base/bytes.ts";
 import { MemberWorld } from "../../server/testing/member-world.ts";
 import { EtcdClient, MemberCaller, watchOnce } from "../index.ts";
@@ -76,6 +76,28 @@ memberTest(
     expect((await plain.next()).value.events).toHaveLength(1);
   },
 );
+
+memberTest("a transaction that is slower than the history fails", async (kv, { clock }) => {
+  const run = (ms, compactions, options) => {
+    let attempts = 0;
+    const work = async (t) => {
+      await t.get("a");
+      clock.stand(ms);
+      if (attempts++ < compactions) await compact(kv);
+      await t.get("b");
+      return attempts;
+    };
+    return kv.transaction(work, options).catch(({ code, message }) => `${code}: ${message}`);
+  };
+  // The simulated time stands still, so the pauses between attempts must be empty.
+  using random = spyOn(Math, "random");
+  random.mockReturnValue(0);
+  expect(await run(20_000, 100)).toMatch(/^COMPACTED: .* in 3 attempts: .*"history"/);
+  expect(await run(2000, 100)).toMatch(/^COMPACTED: .* in 5 attempts/);
+  expect(await run(20_000, 2)).toBe(3);
+  expect(await run(10, 6)).toBe(7);
+  expect(await run(10, 100, { tries: 2 })).toMatch(/^CONFLICT: .*compactions of the history/);
+});
 
 test("a restarted member keeps a short history until its watchers can have reconnected", () => {
   const retention = { mode: "periodic", periodMs: 1000 };

@@ -38,6 +38,9 @@ const TRANSACTION_RULES: Rules<TransactionOptions> = {
 
 const TRIES_DEFAULT = 100;
 const PAUSE_MS_MAX = 250;
+/** A transaction is too slow for the history once compactions have cost it both this many attempts and this time. */
+const COMPACTED_TRIES_MAX = 3;
+const COMPACTED_MS_MAX = 10_000;
 
 /**
  * Reads and writes within `kv.transaction`.
@@ -128,16 +131,16 @@ export class Transaction {
     this.#writes.set(latin1Text(key), operation);
   }
 
-  /** Runs the work once and commits it. Returns null if it must be retried. @internal */
+  /** Runs the work once and commits it. Returns null after a conflict, or the error of a compacted read. @internal */
   async attempt<Result>(
     work: (transaction: Transaction) => Promise<Result>,
-  ): Promise<{ result: Result } | null> {
+  ): Promise<{ result: Result } | CompactedError | null> {
     let result: Result;
     try {
       result = await work(this);
     } catch (error) {
       // Only a compaction of the transaction's own reads is cured by another attempt.
-      if (this.#isCompacted && error instanceof CompactedError) return null;
+      if (this.#isCompacted && error instanceof CompactedError) return error;
       throw error;
     } finally {
       this.#isFinished = true;
@@ -216,19 +219,29 @@ export async function runTransaction<Result>(
   callback(work, "the function of a transaction");
   const options = checkOptions("transaction", given, TRANSACTION_RULES, UNSAFE_IN_TRANSACTION);
   const { tries = TRIES_DEFAULT } = options;
+  const { clock } = scope.etcd;
+  let compactedTries = 0;
+  let compactedMs = 0;
   for (let number = 0; number < tries; number++) {
     // Many who try at the same time, again and again, would let only one through each time.
     if (number > 1) {
-      await pause(
-        scope.etcd.clock,
-        Math.random() * backoffDelayMs(number, 1, PAUSE_MS_MAX),
-        options.signal,
+      await pause(clock, Math.random() * backoffDelayMs(number, 1, PAUSE_MS_MAX), options.signal);
+    }
+    const startMs = clock.monotonicMs();
+    const outcome = await new Transaction(scope, options).attempt(work);
+    if (outcome === null) continue;
+    if ("result" in outcome) return outcome.result;
+    compactedTries++;
+    compactedMs += clock.monotonicMs() - startMs;
+    if (compactedTries >= COMPACTED_TRIES_MAX && compactedMs >= COMPACTED_MS_MAX) {
+      throw new CompactedError(
+        `the transaction's reads outlasted the history in ${compactedTries} attempts: ${outcome.message}`,
+        outcome.oldestRevision,
       );
     }
-    const outcome = await new Transaction(scope, options).attempt(work);
-    if (outcome !== null) return outcome.result;
   }
+  const cause = compactedTries > 0 ? "compactions of the history or " : "";
   throw new ConflictError(
-    `the transaction conflicted with concurrent writes in all ${tries} attempts`,
+    `the transaction conflicted with ${cause}concurrent writes in all ${tries} attempts`,
   );
 }
