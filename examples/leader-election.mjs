@@ -7,18 +7,19 @@ const JOBS = 9;
 
 async function work(name) {
   const kv = member.connect();
-  // Each round is a term as leader. The others wait in `elect`.
+  // Each round is a term as leader, which may end early. The others wait in `elect`.
   for await (const term of kv.elect("scheduler", name, { ttl: "5s" })) {
     const first = await nextJob(kv);
+    if (first > JOBS) break; // Leaving the loop withdraws this candidate.
+    const last = Math.min(first + 2, JOBS);
     // The signal aborts when the office is lost, before anybody else can get it.
-    for (let job = first; job < first + 3 && !term.signal.aborted; job++) {
+    for (let job = first; job <= last && !term.signal.aborted; job++) {
       await doJob(job, term.token);
       // The fence keeps a leader that was paused, and has been replaced, from resetting the counter.
       const { succeeded } = await kv.if(term.fence, (t) => t.put("jobs/next", { json: job + 1 }));
       if (!succeeded) break;
     }
     console.log(`${name} led and did the jobs ${first} to ${(await nextJob(kv)) - 1}`);
-    break; // Leaving the loop gives the office to the next worker.
   }
   await kv.close();
 }
