@@ -6,7 +6,12 @@ const CHUNK_BYTES = 256 * 1024;
 
 export class ChunkedBytes {
   readonly #chunks: (Uint8Array | undefined)[] = [];
+  readonly #chunkBytes: number;
   #length = 0;
+
+  constructor(chunkBytes: number = CHUNK_BYTES) {
+    this.#chunkBytes = chunkBytes;
+  }
 
   get length(): number {
     return this.#length;
@@ -16,9 +21,9 @@ export class ChunkedBytes {
   read(target: Uint8Array, offset: number, length: number, position: number): number {
     const count = Math.max(0, Math.min(length, this.#length - position));
     for (let done = 0; done < count; ) {
-      const start = (position + done) % CHUNK_BYTES;
-      const part = Math.min(count - done, CHUNK_BYTES - start);
-      const chunk = this.#chunks[Math.floor((position + done) / CHUNK_BYTES)];
+      const start = (position + done) % this.#chunkBytes;
+      const part = Math.min(count - done, this.#chunkBytes - start);
+      const chunk = this.#chunks[Math.floor((position + done) / this.#chunkBytes)];
       if (chunk === undefined) target.fill(0, offset + done, offset + done + part);
       else target.set(chunk.subarray(start, start + part), offset + done);
       done += part;
@@ -28,10 +33,10 @@ export class ChunkedBytes {
 
   write(source: Uint8Array, offset: number, length: number, position: number): void {
     for (let done = 0; done < length; ) {
-      const start = (position + done) % CHUNK_BYTES;
-      const part = Math.min(length - done, CHUNK_BYTES - start);
-      const index = Math.floor((position + done) / CHUNK_BYTES);
-      this.#chunks[index] ??= new Uint8Array(CHUNK_BYTES);
+      const start = (position + done) % this.#chunkBytes;
+      const part = Math.min(length - done, this.#chunkBytes - start);
+      const index = Math.floor((position + done) / this.#chunkBytes);
+      this.#chunks[index] ??= new Uint8Array(this.#chunkBytes);
       this.#chunks[index].set(source.subarray(offset + done, offset + done + part), start);
       done += part;
     }
@@ -40,9 +45,9 @@ export class ChunkedBytes {
 
   resize(length: number): void {
     if (length < this.#length) {
-      const count = Math.ceil(length / CHUNK_BYTES);
+      const count = Math.ceil(length / this.#chunkBytes);
       this.#chunks.length = Math.min(this.#chunks.length, count);
-      this.#chunks[count - 1]?.fill(0, length - (count - 1) * CHUNK_BYTES);
+      this.#chunks[count - 1]?.fill(0, length - (count - 1) * this.#chunkBytes);
     }
     this.#length = length;
   }

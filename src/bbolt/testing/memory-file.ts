@@ -11,7 +11,7 @@ export class MemoryFile extends PlainFile {
   failSync = false;
 
   constructor(bytes = new Uint8Array(0)) {
-    const content = new ChunkedBytes();
+    const content = new ChunkedBytes(16 * 1024);
     content.write(bytes, 0, bytes.length, 0);
     super("memory.db", { bytes: content, lockedBy: null }, () => true, false);
   }

@@ -153,15 +153,12 @@ export class FaultDisk implements Disk {
   /** Changes bits of a file as a decaying medium does, in what is read and in what is durable. */
   rot(path: string, position: number, mask: number): void {
     const inode = this.#file(path);
-    for (const content of [inode.view, inode.durable]) {
-      const bytes = content.bytes();
-      if (position < bytes.length) bytes[position]! ^= mask;
-    }
+    for (const content of [inode.view, inode.durable]) content.flipBits(position, mask);
   }
 
   /** The bytes of a file as a reader sees them. */
   contents(path: string): Uint8Array {
-    return this.#file(path).view.bytes().slice();
+    return this.#file(path).view.bytes();
   }
 
   open(path: string, options: OpenOptions = {}): DiskFile {

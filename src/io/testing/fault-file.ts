@@ -24,9 +24,7 @@ export class FaultFile implements DiskFile {
   readAt(buffer: Uint8Array, offset: number, length: number, position: number): number {
     this.#use("read");
     this.#disk.before("read", this.path);
-    const bytes = this.#inode.view.bytes().subarray(position, position + length);
-    buffer.set(bytes, offset);
-    return bytes.length;
+    return this.#inode.view.chunks.read(buffer, offset, length, position);
   }
 
   writeAt(buffer: Uint8Array, offset: number, length: number, position: number): void {

@@ -1,37 +1,51 @@
 /** Files and directories of the fault disk: what a reader sees, and what would be left after a power cut. */
+import { ChunkedBytes } from "../chunked-bytes.ts";
 import type { SeededRandom } from "./seeded-random.ts";
 
 export const SECTOR_BYTES = 512;
+/** Most files of a test are small. */
+const CHUNK_BYTES = 16 * 1024;
+const scratch = new Uint8Array(CHUNK_BYTES);
 
-/** Bytes that grow on demand and read as zeros where nothing was written. */
+/** Bytes that grow on demand and read as zeros where nothing was written. Preallocated space takes no memory. */
 export class Content {
-  #bytes = new Uint8Array(256);
-  sizeBytes = 0;
+  readonly chunks: ChunkedBytes = new ChunkedBytes(CHUNK_BYTES);
+  /** Only zeros follow this position. */
+  #writtenEnd = 0;
+
+  get sizeBytes(): number {
+    return this.chunks.length;
+  }
 
   write(position: number, bytes: Uint8Array): void {
-    this.resize(Math.max(this.sizeBytes, position + bytes.length));
-    this.bytes().set(bytes, position);
+    this.chunks.write(bytes, 0, bytes.length, position);
+    this.#writtenEnd = Math.max(this.#writtenEnd, position + bytes.length);
   }
 
   resize(sizeBytes: number): void {
-    this.#bytes.fill(0, sizeBytes, this.sizeBytes);
-    this.sizeBytes = sizeBytes;
+    this.chunks.resize(sizeBytes);
+    this.#writtenEnd = Math.min(this.#writtenEnd, sizeBytes);
   }
 
-  /** Takes the memory only now, so that a file which is merely allocated costs none. */
+  /** Returns a copy of the content. */
   bytes(): Uint8Array {
-    if (this.sizeBytes > this.#bytes.length) {
-      const grown = new Uint8Array(Math.max(this.sizeBytes, this.#bytes.length * 2));
-      grown.set(this.#bytes);
-      this.#bytes = grown;
-    }
-    return this.#bytes.subarray(0, this.sizeBytes);
+    const bytes = new Uint8Array(this.sizeBytes);
+    this.chunks.read(bytes, 0, this.#writtenEnd, 0);
+    return bytes;
+  }
+
+  flipBits(position: number, mask: number): void {
+    if (this.chunks.read(scratch, 0, 1, position) === 0) return;
+    this.write(position, Uint8Array.of(scratch[0]! ^ mask));
   }
 
   /** Takes over other content. Reusing the memory is many times faster than a new copy. */
   assign(other: Content): void {
+    this.resize(other.#writtenEnd);
+    for (let at = 0; at < other.#writtenEnd; at += CHUNK_BYTES) {
+      this.write(at, scratch.subarray(0, other.chunks.read(scratch, 0, CHUNK_BYTES, at)));
+    }
     this.resize(other.sizeBytes);
-    this.bytes().set(other.bytes());
   }
 }
 

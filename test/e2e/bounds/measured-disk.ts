@@ -17,7 +17,7 @@ export class MeasuredDisk extends FaultDisk {
   heapBytes(): number {
     let bytes = 0;
     for (const { view, durable, pending } of this.#files) {
-      bytes += view.bytes().buffer.byteLength + durable.bytes().buffer.byteLength;
+      bytes += view.chunks.allocatedBytes() + durable.chunks.allocatedBytes();
       for (const change of pending) bytes += change.kind === "write" ? change.bytes.length : 0;
     }
     return bytes;
