@@ -50,7 +50,7 @@ const tables = decodingTables();
  * Builds the tables. `accepts[state]` tells whether the bits since the last symbol are a valid end:
  * fewer than eight ones (RFC 7541, 5.2).
  */
-function decodingTables(): { steps: Int32Array; accepts: Uint8Array } {
+function decodingTables(): { children: number[]; steps: Int32Array; accepts: Uint8Array } {
   // This first builds a binary tree: children[node * 2 + bit] is a node, or ~symbol.
   const children: number[] = [0, 0];
   for (let symbol = 0; symbol < LENGTHS.length; symbol++) {
@@ -70,18 +70,21 @@ function decodingTables(): { steps: Int32Array; accepts: Uint8Array } {
   }
   const nodeCount = children.length / 2;
   const steps = new Int32Array(nodeCount * 16);
-  for (let state = 0; state < nodeCount; state++) {
-    for (let nibble = 0; nibble < 16; nibble++) {
-      steps[state * 16 + nibble] = stepOf(children, state, nibble);
-    }
-  }
   const accepts = new Uint8Array(nodeCount);
   let node = 0;
   for (let ones = 0; ones < 8; ones++) {
     accepts[node] = 1;
     node = children[node * 2 + 1]!;
   }
-  return { steps, accepts };
+  return { children, steps, accepts };
+}
+
+/** Computes each entry at its first use, because the whole table would delay every short program. No entry is 0. */
+function stepAt(state: number, nibble: number): number {
+  const { children, steps } = tables;
+  const at = state * 16 + nibble;
+  steps[at] ||= stepOf(children, state, nibble);
+  return steps[at];
 }
 
 function stepOf(children: readonly number[], state: number, nibble: number): number {
@@ -110,14 +113,14 @@ export function huffmanDecode(
   end: number,
   target: Uint8Array,
 ): number {
-  const { steps, accepts } = tables;
+  const { accepts } = tables;
   let state = 0;
   let count = 0;
   for (let i = start; i < end; i++) {
     const byte = bytes[i]!;
-    const high = steps[state * 16 + (byte >> 4)]!;
+    const high = stepAt(state, byte >> 4);
     if (high & HAS_SYMBOL) target[count++] = high >> 9;
-    const low = steps[(high & STATE_MASK) * 16 + (byte & 15)]!;
+    const low = stepAt(high & STATE_MASK, byte & 15);
     if (low & HAS_SYMBOL) target[count++] = low >> 9;
     if ((high | low) & FAILED) return -1;
     state = low & STATE_MASK;

@@ -1,11 +1,19 @@
 /** This program's side of the control lines with which the programs of a directory agree on its history. */
+import { randomInt } from "node:crypto";
 import type { Socket } from "node:net";
-import { threadId } from "node:worker_threads";
 import { CONTROL_LINES } from "../../base/embedding.ts";
 import { MemberError } from "./member-error.ts";
 
+/** Distinguishes the threads of a process. Loading `node:worker_threads` for its ID would delay every program. */
+function threadId(): number {
+  const globals = globalThis as Record<symbol, number>;
+  const key = Symbol.for("cairn-kv.thread");
+  globals[key] ??= randomInt(2 ** 47);
+  return globals[key];
+}
+
 export function historyLine(wantedMs: number): string {
-  return `${CONTROL_LINES.history} ${process.pid} ${threadId} ${wantedMs}\n`;
+  return `${CONTROL_LINES.history} ${process.pid} ${threadId()} ${wantedMs}\n`;
 }
 
 export class OtherPrograms {
