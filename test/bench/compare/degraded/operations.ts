@@ -52,6 +52,19 @@ export async function closedLoop(
   return operations.figures();
 }
 
+/** Spreads the operations of `load` over the time from `startMs` until `finish` has ended. */
+export async function countedFrom(
+  startMs: number,
+  load: () => Promise<Figures>,
+  finish?: () => Promise<unknown>,
+): Promise<Figures> {
+  const loadStartMs = performance.now();
+  const figures = await load();
+  const loadMs = performance.now() - loadStartMs;
+  await finish?.();
+  return { ...figures, perSecond: (figures.perSecond! * loadMs) / (performance.now() - startMs) };
+}
+
 /** Starts operations on a fixed schedule, from which their latency counts. */
 export async function fixedRate(
   perSecond: number,

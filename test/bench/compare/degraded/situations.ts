@@ -7,7 +7,7 @@ import { type Figures, keyAt, VALUE } from "../load.ts";
 import { delaySyncs } from "../slow-disk.ts";
 import type { CpuHost, NetworkHost, VolumeHost } from "./hosts.ts";
 import { CALL, connect, observe } from "./observe.ts";
-import { afterSeconds, closedLoop, fixedRate, RETRY_MS } from "./operations.ts";
+import { afterSeconds, closedLoop, countedFrom, fixedRate, RETRY_MS } from "./operations.ts";
 
 const COLD_KEYS = 50_000;
 const PAGE_KEYS = 500;
@@ -72,8 +72,16 @@ function putOnSlowLinks(
   return observe(cluster, async () => {
     using client = connect(cluster);
     for (const host of cluster.hosts) host.limitLink(10);
-    return await closedLoop(clients, isOver, (index) =>
-      put(client, index, randomBytes(valueBytes)),
+    const write = (index: number) => put(client, index, randomBytes(valueBytes));
+    const catchUp = async (url: string) => {
+      using member = connect(cluster, url);
+      await retry(() => member.kv.range({ key: keyAt(0) }, CALL));
+    };
+    // If one follower gets most of the leader's link, the puts end while the other's data is still unsent.
+    return await countedFrom(
+      performance.now(),
+      () => closedLoop(clients, isOver, write),
+      () => Promise.all(cluster.urls.map(catchUp)),
     );
   });
 }
@@ -119,13 +127,15 @@ export async function coldList(cluster: Cluster<VolumeHost>, scale: number): Pro
 
 export async function canceledGets(cluster: Cluster<VolumeHost>, scale: number): Promise<Figures> {
   const keys = COLD_KEYS * scale;
-  await startCold(cluster, keys);
+  const startMs = await startCold(cluster, keys);
   return observe(cluster, async () => {
     using client = connect(cluster);
     const get = () =>
       client.kv.range({ key: keyAt(randomInt(keys)) }, { ...CALL, timeoutMs: 1000 });
     await fixedRate(3000, afterSeconds(2 * scale), get);
-    return await closedLoop(10, afterSeconds(10 * scale), get);
+    // etcd reads its file before it serves and cairn afterwards, so the period must include both.
+    const isOver = (index: number) => index > 0 && performance.now() - startMs >= 30_000 * scale;
+    return await countedFrom(startMs, () => closedLoop(10, isOver, get));
   });
 }
 
