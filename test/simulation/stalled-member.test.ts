@@ -3,6 +3,7 @@ import { expect, test } from "bun:test";
 import { errNoLeader } from "../../src/api/index.ts";
 import { utf8 } from "../../src/base/bytes.ts";
 import { TestStream } from "../../src/server/testing/test-call.ts";
+import { longTest } from "../support/long-test.ts";
 import { CLIENT_CONTEXT, ClientCall } from "./client-call.ts";
 import { QuietCluster } from "./quiet-cluster.ts";
 import { sendRequest } from "./wire.ts";
@@ -116,4 +117,21 @@ test("members whose syncs all take between 0.5 and 3 seconds stay ready", async 
     await send(leader, "Put", { key });
     expect([write, members.some(isUnready)]).toEqual([write, false]);
   }
+});
+
+longTest("five such members also stay ready while their logs begin new segments", async () => {
+  const quiet = new QuietCluster(5, { electionTimeoutMs: 1000, heartbeatIntervalMs: 100 }, 6);
+  quiet.start();
+  const [leader, { members }] = [quiet.cluster.leader(), quiet.cluster];
+  const segmentOf = ({ member }) => member.state.storage.wal.latestSegmentPath;
+  const firstSegments = members.map(segmentOf);
+  for (const { disk } of members) Object.assign(disk, { slowSyncMs: 500, syncMsMax: 2500 });
+  const value = new Uint8Array(500);
+  const put = () => sendRequest(leader.services, "Put", { key, value }, new ClientCall(() => {}));
+  for (let write = 0; write < 400; write++) {
+    leader.process.input(0, put);
+    quiet.rest(200);
+    for (const { services } of members) expect(services.health.stalledDiskMs()).toBe(0);
+  }
+  expect(members.map(segmentOf)).not.toEqual(firstSegments);
 });
