@@ -41,7 +41,8 @@ export interface Disk {
   syncDirectoryInBackground(path: string, done: (error: DiskError | null) => void): void;
 }
 
-export type DiskAccess = "read" | "write";
+/** A write to the system's cache waits for a frozen file system, and a read waits for a hung device. */
+export type DiskAccess = "read" | "write" | "read-write";
 
 /**
  * Calls `run` once another thread has found that this access to each of the files does not hang. Work that a timer

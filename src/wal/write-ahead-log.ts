@@ -12,7 +12,7 @@ import type { Steps } from "../base/budget.ts";
 import { encodeCbor } from "../base/cbor.ts";
 import type { Release } from "../base/releases.ts";
 import type { Clock, Disk } from "../io/index.ts";
-import { type Allocate, attempt, DiskError, preallocate } from "../io/index.ts";
+import { type Allocate, attempt, DiskError, preallocate, whenResponsive } from "../io/index.ts";
 import type { Entry, HardState } from "../raft/index.ts";
 import { BatchBuilder } from "./batch-builder.ts";
 import type { ChainState } from "./chain.ts";
@@ -41,6 +41,8 @@ import {
 
 /** Quiet time after which a mark is written, which proves that the last batch was synced. */
 const MARK_DELAY_MS = 1000;
+/** Quiet time after which the disk is probed before a write. A busy log cannot afford the detour. */
+const PROBE_AFTER_MS = 10;
 const PENDING_BYTES_MAX = 1 << 29;
 const PAYLOAD_EMPTY = encodeCbor([]);
 /** Payload of the mark of a received snapshot. */
@@ -94,6 +96,9 @@ export class WriteAheadLog {
   /** False from a cut until the first batch after it is durable. */
   #isNameSynced = true;
   #lastSyncMs = 0;
+  /** Time at which the latest sync of a batch has ended. */
+  #syncedMs = 0;
+  #isProbing = false;
   /** Last entry, even if it is not written yet. */
   #lastIndex: number;
   #lastTerm: number;
@@ -128,7 +133,9 @@ export class WriteAheadLog {
     this.#lastIndex = start.chain.previous.lastIndex;
     this.#lastTerm = start.chain.previous.lastTerm;
     this.#syncedIndex = this.#lastIndex;
-    this.#quiet = clock ? new QuietTimer(clock, MARK_DELAY_MS, () => this.markSynced()) : null;
+    this.#quiet = clock
+      ? new QuietTimer(clock, MARK_DELAY_MS, () => this.#whenWritable(() => this.markSynced()))
+      : null;
     const file = disk.open(this.#pathOf(start.segments[start.segments.length - 1]!));
     this.#writer = new SegmentWriter(file, start.currentBytes, start.chain);
     this.#next = this.#newNextSegment(this.#sizes.bytesMin);
@@ -243,7 +250,7 @@ export class WriteAheadLog {
     assert(this.#activity !== "closed", "flush of a closed log");
     if (this.#builder.recordCount > 0) {
       this.#waiting.push(done);
-      this.#pump();
+      if (this.#activity === "idle" && !this.#isProbing) this.#wake();
     } else if (this.#activity === "syncing") this.#inFlight.push(done);
     else if (this.#synced.length > 0) this.#synced.push(done);
     else done();
@@ -380,6 +387,23 @@ export class WriteAheadLog {
     this.onClosed();
   }
 
+  /** The volume may have been frozen during a pause, and a write would then block the whole member. */
+  #wake(): void {
+    if (this.#nowMs() - this.#syncedMs < PROBE_AFTER_MS) {
+      this.#pump();
+      return;
+    }
+    this.#isProbing = true;
+    this.#whenWritable(() => {
+      this.#isProbing = false;
+      this.#pump();
+    });
+  }
+
+  #whenWritable(run: () => void): void {
+    whenResponsive(this.#disk, [this.latestSegmentPath], "write", run);
+  }
+
   /** Starts the next write if possible. It is a loop, because a disk may finish a sync at once. */
   #pump(): void {
     if (this.#pumping) return;
@@ -442,6 +466,7 @@ export class WriteAheadLog {
     this.#count.syncCount++;
     this.#syncedIndex = this.#writer.chain.previous.lastIndex;
     const nowMs = this.#nowMs();
+    this.#syncedMs = nowMs;
     this.#lastSyncMs = nowMs - this.#writtenMs;
     this.#observer.synced?.(this.#lastSyncMs / 1000);
     this.#quiet?.touch(nowMs);

@@ -9,9 +9,10 @@ const buffer = new Uint8Array(new ArrayBuffer(2 * BLOCK_BYTES));
 
 /** An error also shows that the disk responds, so `done` is called in any case. */
 export function probeDisk(path: string, access: DiskAccess, done: () => void): void {
+  const read = access === "write" ? () => done() : () => readUncached(path, done);
+  if (access === "read") read();
   // Linux waits until the file system is thawed before it finds that there is nothing to remove.
-  if (access === "write") fs.rmdir(`${path}.absent`, () => readUncached(path, done));
-  else readUncached(path, done);
+  else fs.rmdir(`${path}.absent`, read);
 }
 
 function readUncached(path: string, done: () => void): void {

@@ -20,7 +20,12 @@ export class FencedDisk {
       open: (path, options) => this.#track(use().open(path, options)),
       exists: (path) => disk.exists(path),
       existsInBackground: disk.existsInBackground,
-      probe: disk.probe,
+      probe:
+        disk.probe &&
+        ((path, access, done) =>
+          disk.probe!(path, access, () => {
+            if (this.#cause === null) done();
+          })),
       isDirectory: (path) => disk.isDirectory(path),
       freeBytes: (directory) => disk.freeBytes(directory),
       space: disk.space,

@@ -29,6 +29,8 @@ export interface CommitterOptions {
   readonly smallBatchGapMs?: number | undefined;
   readonly writesMax: number;
   readonly bytesMax?: number;
+  /** Delays a commit that the timer starts while the volume is frozen. */
+  readonly whenWritable?: (run: () => void) => void;
   /** Called when the database file holds the state up to this entry. */
   readonly onDurable?: (index: number, term: number) => void;
   /** Returns whether a half-applied entry must be moved from memory to the file. */
@@ -81,14 +83,16 @@ export class DatabaseCommitter {
     if (this.#database.pendingWrites() === 0) return;
     const isSmall = this.#database.pendingBytes() < SMALL_BATCH_BYTES;
     if (this.#timer !== null && (isSmall || !this.#isPostponed)) return;
-    const { intervalMs, smallBatchGapMs = 0 } = this.#options;
+    const { intervalMs, smallBatchGapMs = 0, whenWritable = (run) => run() } = this.#options;
     const gapLeftMs = this.#committedMs + smallBatchGapMs - this.#clock.monotonicMs();
     this.#isPostponed = isSmall && gapLeftMs > intervalMs;
     this.#timer?.cancel();
-    this.#timer = this.#clock.setTimer(this.#isPostponed ? gapLeftMs : intervalMs, () => {
-      this.#timer = null;
-      this.commit();
-    });
+    const timer = this.#clock.setTimer(this.#isPostponed ? gapLeftMs : intervalMs, () =>
+      whenWritable(() => {
+        if (this.#timer === timer) this.commit();
+      }),
+    );
+    this.#timer = timer;
   }
 
   /** Called between the steps of an entry, when the database cannot commit. */

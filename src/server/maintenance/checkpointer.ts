@@ -138,7 +138,7 @@ export class Checkpointer {
   #wakeIn(ms: number): void {
     const { clock, disk, path } = this.#parts;
     this.#timer ??= clock.setTimer(ms, () =>
-      whenResponsive(disk, [path], "write", () => {
+      whenResponsive(disk, [path], "read-write", () => {
         this.#timer = null;
         this.onApplied();
       }),

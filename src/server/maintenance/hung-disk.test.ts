@@ -23,3 +23,27 @@ test("an idle member leaves a hung disk alone, and does its maintenance afterwar
   expect(wal.sizeBytes).toBeLessThan(logBytes);
   expect(member.parts.scrubber.passes).toBeGreaterThan(passes);
 });
+
+test("a write to a volume that was frozen during a pause waits without blocking reads", () => {
+  const world = new MemberWorld().start();
+  world.put("a", "old");
+  world.run();
+  const { disk } = world;
+  const probes = [];
+  disk.probe = (_path, _access, done) => probes.push(done);
+  const calls = spyOn(disk, "before");
+  const puts = [1, 2].map(() => {
+    const call = world.put("a", "new");
+    world.run(500);
+    return call;
+  });
+  expect(world.get("a")).toBe("old");
+  expect(calls.mock.calls.filter(([operation]) => operation !== "read")).toEqual([]);
+  disk.probe = undefined;
+  for (const done of probes) done();
+  world.run();
+  expect(puts).toMatchObject([
+    { answered: true, error: null },
+    { answered: true, error: null },
+  ]);
+});

@@ -180,7 +180,7 @@ export class LogTrimmer {
       else if (loadBytes > 0) this.#watchLoad();
     };
     this.#loadTimer = clock.setTimer(LOAD_INTERVAL_MS, () =>
-      whenResponsive(disk, [databasePath, wal.latestSegmentPath], "write", review),
+      whenResponsive(disk, [databasePath, wal.latestSegmentPath], "read-write", review),
     );
   }
 

@@ -1,4 +1,4 @@
-import { Background } from "../../io/index.ts";
+import { Background, whenResponsive } from "../../io/index.ts";
 import { DatabaseCommitter } from "../background/database-committer.ts";
 import { CorruptionGuard } from "../corruption/corruption-guard.ts";
 import { repairPeers } from "../corruption/repair-peers.ts";
@@ -95,6 +95,7 @@ export function buildStorage(
     intervalMs: options.batchIntervalMs,
     smallBatchGapMs: options.smallBatchGapMs,
     writesMax: options.batchWritesMax,
+    whenWritable: (run) => whenResponsive(options.disk, [state.storage.databasePath], "write", run),
     onDurable: events.durable,
     needsSpill: () => stateMachine.needsSpill(),
     onSpilled: () => later.loop.applyMore(),
