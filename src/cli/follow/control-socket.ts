@@ -13,6 +13,8 @@ const DONE = "ok";
 const FAILED = "failed: ";
 const DEFAULT_WAIT_MS = 60_000;
 const SIGN_OF_LIFE_MS = 2000;
+const NOT_READY =
+  "`cairn follow` is running, but has not caught up with etcd yet; its log shows the progress";
 
 function controlPath(dataDirectory: string): string {
   return `${dataDirectory}/member/follow.sock`;
@@ -22,8 +24,11 @@ export interface ControlSocket {
   stop(): void;
 }
 
-/** Opens the socket. Throws StartProblem when the path is too long. */
-export function openControlSocket(dataDirectory: string, migration: Migration): ControlSocket {
+/** Opens the socket. `migration` returns null until the member is ready. Throws StartProblem for too long a path. */
+export function openControlSocket(
+  dataDirectory: string,
+  migration: () => Migration | null,
+): ControlSocket {
   const path = controlPath(dataDirectory);
   if (Buffer.byteLength(path) > PATH_BYTES_MAX) {
     throw new StartProblem(`the socket path ${path} is too long; use a shorter --data-dir`);
@@ -31,7 +36,7 @@ export function openControlSocket(dataDirectory: string, migration: Migration): 
   if (existsSync(path)) rmSync(path);
   const server = Bun.serve({
     unix: path,
-    fetch: (request) => answer(request, migration),
+    fetch: (request) => answer(request, migration()),
   });
   return {
     stop: () => {
@@ -41,9 +46,10 @@ export function openControlSocket(dataDirectory: string, migration: Migration): 
   };
 }
 
-function answer(request: Request, migration: Migration): Response {
+function answer(request: Request, migration: Migration | null): Response {
   const { pathname, searchParams } = new URL(request.url);
   const run = (say: Say): Promise<void> => {
+    if (migration === null) return Promise.reject(new MigrationRefusal(NOT_READY));
     switch (pathname) {
       case "/status":
         return migration.status(say);

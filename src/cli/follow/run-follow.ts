@@ -122,6 +122,9 @@ async function membersOfEtcd(
       cutOver = restartAlone;
       transport.identify(identityOf(member, config, joined), member.isSettled);
     },
+    meet: async () => {
+      control = openControlSocket(dataDirectory, () => migration);
+    },
     ready: async (member) => {
       migration = new Migration({
         source,
@@ -136,7 +139,6 @@ async function membersOfEtcd(
         end,
         goAlone: () => goAlone(member).catch((error: Error) => end(error.message)),
       });
-      control = openControlSocket(dataDirectory, migration);
     },
     listen: () => ({ fetch: transport.fetch }),
   };
