@@ -449,8 +449,8 @@ export class WriteAheadLog {
     const done = (error: DiskError | null): void => {
       if (results.push(error) === 2) this.#batchSynced(results[0] ?? error);
     };
-    this.#writer.file.sync(done);
     this.#disk.syncDirectoryInBackground(this.#directory, done);
+    this.#writer.file.sync(done);
   }
 
   readonly #batchSynced = (error: DiskError | null): void => {
