@@ -17,8 +17,8 @@ export class BucketModel {
   }
 
   sortedKeys(): string[] {
-    const all = [...this.values.keys(), ...this.buckets.keys()];
-    return all.sort((a, b) => compareBytes(Buffer.from(a, "hex"), Buffer.from(b, "hex")));
+    // Hexadecimal digits sort like the bytes that they stand for.
+    return [...this.values.keys(), ...this.buckets.keys()].sort();
   }
 }
 
