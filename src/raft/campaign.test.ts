@@ -215,3 +215,24 @@ test("messages about votes carry the commit index to all but a leader", () => {
     );
   }
 });
+
+test.each([
+  ["a new term", 1, 15],
+  ["a new term", 9, 30],
+  ["its vote", 9, 10],
+])("a member that has synced %s for %d ticks campaigns after %d more", (what, syncTicks, ticks) => {
+  const member = after(
+    {},
+    what === "its vote"
+      ? vote({ ...UP_TO_DATE, term: 2 })
+      : heartbeatResponse({ from: 2, term: 2 }),
+  );
+  member.isDiskSlow = true;
+  member.settle();
+  member.tick(syncTicks);
+  member.sync();
+  expect([ticks - 1, 1].map((count) => member.tick(count) ?? member.raft.role)).toEqual([
+    "follower",
+    "pre-candidate",
+  ]);
+});

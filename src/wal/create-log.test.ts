@@ -1,5 +1,6 @@
-import { expect, test } from "bun:test";
+import { expect, spyOn, test } from "bun:test";
 import { FaultDisk, PowerCut } from "../io/testing/fault-disk.ts";
+import { logLockPath } from "./log-lock.ts";
 import { WriteAheadLog } from "./write-ahead-log.ts";
 
 const METADATA = { memberId: 1n, clusterId: 2n };
@@ -55,4 +56,25 @@ test("the error for a directory with other files names one of them and the remed
   const options = newVolume();
   options.disk.open("/wal/notes.txt", { create: true }).close();
   expect(() => WriteAheadLog.create(options, METADATA)).toThrow(/notes\.txt.*subdirectory/);
+});
+
+test.each([
+  ["a new directory", []],
+  ["a directory with only the lock", ["/data"]],
+  ["a mount point", []],
+])("a log is created in %s, whose name is made durable if necessary", (place, parents) => {
+  const disk = new FaultDisk();
+  const directory = "/data/log";
+  disk.makeDirectory(place === "a new directory" ? "/data" : directory);
+  if (place === "a mount point") disk.mountPoints.push(directory);
+  if (disk.exists(directory)) disk.open(logLockPath(directory), { create: true });
+  const syncs = spyOn(disk, "syncDirectory");
+  const create = () =>
+    WriteAheadLog.create({ disk, directory, segmentBytes: 512 }, { memberId: 1n, clusterId: 2n });
+  create();
+  expect([syncs.mock.calls.flat(), logLockPath(directory)]).toEqual([
+    [...parents, directory],
+    "/data/log/lock",
+  ]);
+  expect(create).toThrow(expect.objectContaining({ operation: "create", code: "EEXIST" }));
 });

@@ -1,11 +1,12 @@
 import { expect, test } from "bun:test";
 import fc from "fast-check";
-import { decodeCbor } from "../base/cbor.ts";
+import { EMPTY_BYTES } from "../base/bytes.ts";
+import { decodeCbor, encodeCbor } from "../base/cbor.ts";
 import { FaultDisk } from "../io/testing/fault-disk.ts";
 import { checkBody, visitRecords } from "./batch-body.ts";
 import { BatchBuilder } from "./batch-builder.ts";
 import { NO_BATCH, readBatchHeader } from "./batch-header.ts";
-import { KIND_ENTRY } from "./format.ts";
+import { KIND_ENTRY, KIND_HARD_STATE } from "./format.ts";
 import { WriteAheadLog } from "./index.ts";
 import { parseSegmentName, segmentName } from "./segment-name.ts";
 
@@ -95,4 +96,57 @@ test("segment names carry sequence and index and nothing else passes for one", (
     expect(parseSegmentName(other)).toBeNull();
   }
   expect(parseSegmentName(`${"f".repeat(16)}-${"0".repeat(16)}.wal`)).toBeNull();
+});
+
+const PLACE = {
+  number: 1,
+  segment: 0,
+  offset: 0,
+  flags: 0,
+  logId: 1,
+  lastIndex: 1,
+  lastTerm: 1,
+  previous: NO_BATCH,
+};
+
+test("a batch has the same bytes in a new buffer that must grow as in a used one", () => {
+  const used = new BatchBuilder();
+  const data = new Uint8Array(9000).fill(0xff);
+  used.addEntry(1, 1, 0, data);
+  for (let size = 3984; size > 3850; size -= 3) {
+    used.reset();
+    const [first, second] = [new BatchBuilder(), used].map((builder) => {
+      builder.addEntry(1, 1, 0, data.subarray(0, size));
+      builder.addRecord(KIND_HARD_STATE, 1, 1, data.subarray(0, 30));
+      const { bytes } = builder.seal(PLACE);
+      return builder.bytes.slice(0, bytes);
+    });
+    expect(first).toEqual(second);
+  }
+});
+
+test.each([0, 23, 24, 255, 256, 65_535, 65_536])(
+  "an entry of %d bytes has the shortest CBOR form",
+  (size) => {
+    const builder = new BatchBuilder();
+    const data = new Uint8Array(size).fill(1);
+    builder.addEntry(1, 1, 0, data);
+    const payload = encodeCbor([0, data]);
+    expect(hex(builder.bytes.subarray(120, 120 + payload.length))).toBe(hex(payload));
+  },
+);
+
+test.each([
+  [5 << 20, 8 << 20],
+  [8 << 20, 4096],
+])("after a batch of %d bytes, the builder keeps a buffer of %d bytes", (size, kept) => {
+  const builder = new BatchBuilder();
+  builder.addEntry(1, 1, 0, new Uint8Array(size));
+  builder.reset();
+  for (let index = 1; index <= 40; index++) builder.addEntry(1, index, 0, EMPTY_BYTES);
+  builder.seal(PLACE);
+  expect([
+    builder.bytes.length,
+    checkBody(builder.bytes, 0, readBatchHeader(builder.bytes, 0)),
+  ]).toEqual([kept, null]);
 });

@@ -1,6 +1,6 @@
 // Reads committed entries back from a log that goes on, changes its mind about entries that were not
 // committed, and spreads over many segments.
-import { expect, test } from "bun:test";
+import { expect, spyOn, test } from "bun:test";
 import { runSteps } from "../base/budget.ts";
 import { FaultDisk } from "../io/testing/fault-disk.ts";
 import { SeededRandom } from "../io/testing/seeded-random.ts";
@@ -8,6 +8,7 @@ import { forEachSeed } from "../io/testing/test-seed.ts";
 import { withBudget } from "../io/testing/with-budget.ts";
 import type { Entry } from "../raft/index.ts";
 import { LogReader, WriteAheadLog } from "./index.ts";
+import { SegmentWriter } from "./segment-writer.ts";
 import { entryAt, flipped, TestLog } from "./testing/test-log.ts";
 
 const DIRECTORY = "/member/wal";
@@ -133,4 +134,15 @@ test("a reader pauses between segments only if its budget is spent", () => {
   const isDone = (units) =>
     withBudget(units, () => new LogReader(world.disk, DIRECTORY, 0).read(5).next().done);
   expect([1, 100].map(isDone)).toEqual([false, true]);
+});
+
+test("one call reads about 4 MiB, and takes nothing for committed before it has seen the end", () => {
+  const world = new TestLog();
+  // Both batches stay in the first segment, as they would in a large one.
+  using _fits = spyOn(SegmentWriter.prototype, "fits").mockReturnValue(true);
+  world.write([entryAt(1), entryAt(2, 1, 4 << 20)], 1).write([entryAt(2, 2)]);
+  const reader = new LogReader(world.disk, DIRECTORY, 0);
+  expect([0, 1].map(() => runSteps(reader.read(2)))).toEqual([[entryAt(1)], [entryAt(2, 2)]]);
+  world.log.leaveSegment(world.path(), () => {});
+  expect(readBetween(world, 1, 2)).toEqual(["2:2"]);
 });

@@ -1,10 +1,16 @@
 import { expect, mock, spyOn, test } from "bun:test";
+import { runSteps } from "../base/budget.ts";
 import { ENTRY_MEMBERSHIP } from "../base/entry-kind.ts";
+import { OWN_RELEASE } from "../base/releases.ts";
 import { FaultFile } from "../io/testing/fault-file.ts";
 import { membershipEntriesAfter } from "./entries-after.ts";
+import { LogReader } from "./log-reader.ts";
 import { seemsWithoutMembershipChange } from "./membership-look.ts";
-import { makeLogDurable, newestSnapshotMark, readEntries } from "./recovery.ts";
+import { listSegments, makeLogDurable, newestSnapshotMark, readEntries } from "./recovery.ts";
 import { RESTART_POINT } from "./restart-point.ts";
+import { segmentFileBytes } from "./segment-list.ts";
+import { segmentName } from "./segment-name.ts";
+import { readSnapshotFiles, saveSnapshotFile } from "./snapshot-file.ts";
 import { DIRECTORY, entryAt, flipped, TestLog, withHeader } from "./testing/test-log.ts";
 import { WriteAheadLog } from "./write-ahead-log.ts";
 
@@ -163,4 +169,51 @@ test("the beginning of a new log is durable", () => {
     world.disk.crash(seed);
     expect(world.recover()).toMatchObject(beginning);
   }
+});
+
+test("whatever only reads the log needs no write access, and closes what it opens", () => {
+  const world = new TestLog({ segmentBytes: 1032 }).commit(8);
+  const { disk, log } = world;
+  saveSnapshotFile(
+    disk,
+    DIRECTORY,
+    { index: 1, term: 1, memberId: 5n, clusterId: 6n, configuration: { voters: [], learners: [] } },
+    () => {},
+  );
+  log.close();
+  world.edit(flipped(415));
+  const open = spyOn(disk, "open");
+  expect([
+    world.verify().lastIndex,
+    readEntries(disk, DIRECTORY, 4).entries.length,
+    runSteps(log.scrub()).length,
+    runSteps(new LogReader(disk, DIRECTORY, 7).read(8)).length,
+    seemsWithoutMembershipChange(disk, DIRECTORY, 4, 8),
+    segmentFileBytes(disk, DIRECTORY, segmentName(0, 1)),
+    readSnapshotFiles(disk, DIRECTORY).length,
+  ]).toEqual([8, 4, 1, 1, true, 1032, 1]);
+  expect([open.mock.calls.filter(([, options]) => !options.readOnly), world.openFiles()]).toEqual([
+    [],
+    [],
+  ]);
+});
+
+test("segments are ordered by their sequence, however the directory lists them", () => {
+  const names = [2, 0, 1].map((sequence) => segmentName(sequence, 1).file);
+  const disk = { list: () => [...names, `${"0".repeat(16)}-${"f".repeat(16)}.wal`] };
+  expect(listSegments(disk, DIRECTORY).map(({ sequence }) => sequence)).toEqual([0, 1, 2]);
+});
+
+test("a segment that begins right after a restart has the hard state and the last term", () => {
+  const world = new TestLog({ segmentBytes: 1032 }).commit(3);
+  world.log = WriteAheadLog.open(world.options, 3).log;
+  world.log.requireRelease(OWN_RELEASE);
+  world
+    .write([])
+    .write([entryAt(4)])
+    .log.releaseBefore(4);
+  expect(world.recover(3)).toMatchObject({
+    previous: { index: 3, term: 1 },
+    hardState: { term: 9, vote: 5n, commit: 3 },
+  });
 });

@@ -1,6 +1,7 @@
-import { expect, test } from "bun:test";
+import { expect, mock, spyOn, test } from "bun:test";
 import { FaultDisk } from "../io/testing/fault-disk.ts";
 import { EMPTY_BEGINNING, refuseFirstRelease, WriteAheadLog } from "./index.ts";
+import { TestLog } from "./testing/test-log.ts";
 
 test("a log that the first release refuses goes on, with its restart point in the directory", () => {
   const disk = new FaultDisk();
@@ -18,3 +19,20 @@ test("a log that the first release refuses goes on, with its restart point in th
   expect(disk.list("wal/restart.point")).toEqual(["header", "needs-cairn-0.2.0"]);
   expect(WriteAheadLog.open(options, 1).recovered.entries.map(({ index }) => index)).toEqual([2]);
 });
+
+test.each([false, true])(
+  "the refusal is synced once, on another thread if there is a callback (%p)",
+  (hasCallback) => {
+    const { disk } = new TestLog();
+    const onSynced = mock();
+    const syncs = spyOn(disk, "syncDirectory");
+    const made = spyOn(disk, "makeDirectory");
+    for (let i = 0; i < 2; i++)
+      refuseFirstRelease(disk, "/member/wal", "note", hasCallback ? onSynced : undefined);
+    expect([syncs.mock.calls, onSynced.mock.calls]).toEqual([
+      [["/member/wal"]],
+      hasCallback ? [[null]] : [],
+    ]);
+    expect(made.mock.lastCall[1]).toEqual({ withoutSync: true });
+  },
+);

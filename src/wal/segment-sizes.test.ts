@@ -1,7 +1,8 @@
-import { expect, test } from "bun:test";
+import { expect, mock, test } from "bun:test";
 import { FaultDisk } from "../io/testing/fault-disk.ts";
 import { SimClock } from "../io/testing/sim-clock.ts";
 import { WriteAheadLog } from "./index.ts";
+import { SegmentSizes } from "./segment-sizes.ts";
 
 function newLog(capacityBytes = Number.POSITIVE_INFINITY) {
   const disk = new FaultDisk();
@@ -89,3 +90,42 @@ test("a start reads entries for followers from small earlier segments, unless th
   disk.remove(`${options.directory}/${disk.list(options.directory)[1]}`);
   expect(firstLoaded()).toBe(31);
 });
+
+test.each([
+  ["what a minute of the load fills", 120_000, 1e9, 500_000],
+  ["a multiple of eight", 70_000, 1e9, 857_136],
+  ["at most twice the last one", 0, 1e9, 2_000_000],
+  ["at most a sixteenth of the log's space", 0, 7_000_000, 500_000],
+  ["at least the minimum", 0, 0, 250_000],
+])("after each megabyte, the next segment is %s", (_, intervalMs, freeBytes, expected) => {
+  const disk = new FaultDisk();
+  disk.capacityBytes = freeBytes;
+  const sizes = new SegmentSizes({ disk, directory: "/", clock: new SimClock(50_000) });
+  expect(
+    [1, 2].map((cut) => sizes.afterCut(50_000 + cut * intervalMs, cut * 1e6, 250_000, 1e6)),
+  ).toEqual([expected, expected]);
+  expect(sizes.bytesMax).toBeGreaterThanOrEqual(expected);
+});
+
+test.each([
+  [999, 250],
+  [1000, 2000],
+])(
+  "after a sync of %d ms, a cut begins %d kB, unless it is meant to shrink the log",
+  (syncMs, size) => {
+    const { disk, options, log, write, sizes } = newLog();
+    disk.refuse = (operation) => {
+      if (operation === "sync") options.clock.stand(syncMs);
+      return null;
+    };
+    write(7);
+    expect(sizes()).toEqual([250, size]);
+    const done = mock();
+    log.cutToSmallest(done);
+    expect([sizes().at(-1), done.mock.calls.length, disk.exists("/member/wal/next.tmp")]).toEqual([
+      250,
+      1,
+      false,
+    ]);
+  },
+);

@@ -74,17 +74,14 @@ test("closing syncs before each write, because a header proves that everything b
   expect(operations).toEqual(["sync", "write", "sync", "write", "sync"]);
 });
 
-test("closing writes nothing if the name of a new segment cannot be made durable", () => {
+test("a log does not count as closed if the name of a new segment cannot be made durable", () => {
   const world = new TestLog({ segmentBytes: 1032 }).commit(3);
   world.disk.syncMode = "step";
   world.commit(1);
   while (world.path(-1) === world.path()) world.disk.step();
   world.disk.inject({ operation: "sync-directory", effect: { kind: "fail", code: "EIO" } });
   expect(() => world.log.close()).toThrow(DiskError);
-  expect([world.verify(), world.openFiles()]).toMatchObject([
-    { lastIndex: 3, passedDamage: null },
-    [],
-  ]);
+  expect(world.verify()).toMatchObject({ verdict: "clean", closedInGoodOrder: false });
 });
 
 const CHANGES = [
@@ -222,7 +219,9 @@ test.each([
 ])("there is no cut to the smallest segment if %s", (_, prepare, bytes) => {
   const world = new TestLog().commit(1, bytes);
   prepare(world);
-  world.log.cutToSmallest();
+  const done = mock();
+  world.log.cutToSmallest(done);
+  expect(done).toHaveBeenCalledTimes(1);
   expect([world.failures, world.log.statistics().cutCount]).toEqual([[], 0]);
 });
 

@@ -1,14 +1,14 @@
-import { expect, test } from "bun:test";
+import { expect, mock, test } from "bun:test";
 import { RecordingLogger } from "../../io/testing/recording-logger.ts";
 import { ApplyStall } from "./apply-stall.ts";
 
-/** Runs member 1 of three, whose disk hangs unless `change` says otherwise. Returns when and why it stalls. */
-function firstStall(change) {
+function setup() {
+  const logger = new RecordingLogger();
   const facts = { applied: 0, peers: { 2: 9, 3: 9 }, snapshot: 0, disk: true, restore: false };
   const stall = new ApplyStall({
-    logger: new RecordingLogger(),
+    logger,
     electionTimeoutTicks: 10,
-    voters: () => [1n, 2n, 3n],
+    voters: () => facts.voters ?? [1n, 2n, 3n],
     appliedIndex: () => facts.applied,
     peerAppliedIndex: (peer) => facts.peers[peer] ?? 0,
     offeredSnapshotIndex: () => facts.snapshot,
@@ -16,6 +16,12 @@ function firstStall(change) {
     diskToleranceTicks: () => facts.tolerance ?? 0,
     isRestoring: () => facts.restore,
   });
+  return { stall, facts, logger };
+}
+
+/** Runs member 1 of three, whose disk hangs unless `change` says otherwise. Returns when and why it stalls. */
+function firstStall(change) {
+  const { stall, facts } = setup();
   for (let tick = 1; tick <= 200; tick++) {
     Object.assign(facts, change(tick, stall));
     stall.tick();
@@ -58,4 +64,39 @@ test("a wait for a snapshot is reported even if the member knows nothing about i
     return { disk: false, snapshot: 9, peers: {} };
   });
   expect(ticks[0]).toBe(30);
+});
+
+test("a quorum must have been ahead for two election timeouts, and half of the voters are none", () => {
+  expect(firstStall((tick) => ({ peers: tick > 40 ? { 2: 9, 3: 9 } : {}, applied: 1 }))).toEqual([
+    60,
+    "disk",
+  ]);
+  expect(firstStall(() => ({ voters: [1n, 2n, 3n, 4n] }))).toBeNull();
+});
+
+test("each stall is announced once, and ends as soon as an entry is applied", () => {
+  const { stall, facts, logger } = setup();
+  const listener = mock();
+  stall.onStall(listener);
+  for (const applied of [0, 1]) {
+    for (let tick = 0; tick < 40; tick++) stall.tick();
+    stall.onApplied();
+    expect([stall.cause, listener.mock.calls.length]).toEqual(["disk", applied + 1]);
+    facts.applied++;
+    stall.onApplied();
+    expect(stall.cause).toBeNull();
+    expect(logger.lines.splice(0)).toMatchObject([
+      {
+        message: expect.stringContaining("cannot keep up"),
+        fields: { "waiting-for": "disk", "applied-index": applied },
+      },
+      { message: expect.stringContaining("applying entries again") },
+    ]);
+  }
+});
+
+test("a wait for the disk is not reported as one for a snapshot", () => {
+  firstStall((_, stall) => {
+    stall.onSnapshotWait = () => expect.unreachable();
+  });
 });

@@ -3,11 +3,7 @@ import { Fence } from "./fence.ts";
 
 test("a fence is open until it has an owner, who then decides", () => {
   const fence = new Fence();
-  expect([fence.isOpen(), fence.applyLimit(), fence.servesOnlyStatus]).toEqual([
-    true,
-    Infinity,
-    false,
-  ]);
+  expect([fence.isOpen(), fence.applyLimit()]).toEqual([true, Infinity]);
   fence.owner = { applyLimit: () => 7, isOwner: (arrivedMs) => arrivedMs < 5 };
   expect([fence.isOpen(4), fence.isOpen(5), fence.applyLimit()]).toEqual([true, false, 7]);
 });
