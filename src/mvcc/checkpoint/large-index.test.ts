@@ -4,16 +4,18 @@ import { longTest } from "../../../test/support/long-test.ts";
 import { concatBytes, utf8, utf8Text } from "../../base/bytes.ts";
 import type { Database } from "../../database/index.ts";
 import { openTestDatabase } from "../../database/testing/open-test-database.ts";
+import { runs } from "../../io/testing/test-seed.ts";
 import { Store } from "../store.ts";
 import { checkpointSegment, checkpointSource } from "../testing/checkpoint-bytes.ts";
 import { BLOCK_HEADER_BYTES, blockSum, HEADER_BYTES } from "./format.ts";
 
-const KEYS = 60_000;
+/** Even the smaller number fills several blocks, and more than one chunk of keys, of entries and of nodes. */
+const KEYS = Math.max(15_000, runs(60_000));
 const ALL = [new Uint8Array([0]), new Uint8Array([0])] as const;
 const READ = { revision: 0, limit: 0, countOnly: false, keysOnly: true };
 
 function keyOf(number: number): Uint8Array {
-  return utf8(`/registry/pods/${String(number).padStart(6, "0")}`);
+  return utf8(`/registry/pods/${String(number).padStart(6, "0")}`.padEnd(71, "."));
 }
 
 function change(store: Store, number: number, lease = 0n): void {
@@ -48,7 +50,7 @@ function filled(): { store: Store; database: Database } {
   for (let i = 0; i < KEYS; i += 700) change(store, i);
   for (let i = 0; i < KEYS; i += 1400) change(store, i);
   for (let i = 100; i < 20_000; i += 900) remove(store, i);
-  change(store, 35_000, 7n);
+  change(store, 13_500, 7n);
   database.commitNow();
   return { store, database };
 }
@@ -74,7 +76,7 @@ test("an opened store is the same in all", () => {
   const onLease = (key: Uint8Array, id: bigint) => leases.push(`${utf8Text(key)} ${id}`);
   const opened = Store.open({ database, checkpoint, onLease, onChanges: () => {} });
   expect(opened.checkpointRevision()).toBe(store.revision());
-  expect(leases).toEqual([`${utf8Text(keyOf(35_000))} 7`]);
+  expect(leases).toEqual([`${utf8Text(keyOf(13_500))} 7`]);
   expectSame(opened, store, [0, store.revision() - 40]);
 });
 

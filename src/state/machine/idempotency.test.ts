@@ -16,6 +16,7 @@ import {
 } from "../../api/index.ts";
 import { budget } from "../../base/budget.ts";
 import { concatBytes, utf8, utf8Text } from "../../base/bytes.ts";
+import { encodeCbor } from "../../base/cbor.ts";
 import { releaseWith } from "../../base/releases.ts";
 import { uint64Bytes } from "../../database/index.ts";
 import { openTestDatabase } from "../../database/testing/open-test-database.ts";
@@ -188,9 +189,11 @@ test("jumps of a clock and leaders with different clocks do not age a record", (
 test("a user over budget is rejected before the write, and no record is evicted", () => {
   const { fixture, mark, putOnce } = setup();
   const first = putOnce(hashesOf(1));
-  const records = new IdempotencyRecords(fixture.database);
-  const outcome = new Array(1 << 16).fill(0.1);
-  for (let key = 100; records.hasRoom(hashesOf(key)); key++) records.add(hashesOf(key), outcome);
+  // The row with the usage of user 0 in generation 1 leaves room for one record of 82 bytes.
+  const usage = concatBytes([utf8("cairnIdempotency"), uint64Bytes(1), new Uint8Array(8)]);
+  fixture.database.put("meta", usage, encodeCbor(2 ** 26 - 82));
+  expect(fixture.idempotency.hasRoom(hashesOf(100))).toBe(true);
+  fixture.idempotency.add(hashesOf(100), [0]);
   expect(putOnce(hashesOf(2))).toBe(errTooManyIdempotencyKeys);
   expect(putOnce(hashesOf(1))).toEqual(first);
   expect(putOnce(hashesOf(2, 1))).toEqual({ header: { revision: 3 } });

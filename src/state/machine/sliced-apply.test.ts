@@ -13,7 +13,7 @@ import { CommandKind } from "./command.ts";
 import { commandOf, MachineFixture } from "./testing/machine-fixture.ts";
 
 const ALL = { key: utf8("k"), range_end: utf8("l") };
-const keyOf = (i: number) => utf8(`k${String(i).padStart(6, "0")}`.padEnd(200, "."));
+const keyOf = (i: number) => utf8(`k${String(i).padStart(6, "0")}`.padEnd(1000, "."));
 const NOTHING = () => {};
 
 const rewrites = Array.from({ length: 40 }, (_, i) => ({
@@ -21,7 +21,7 @@ const rewrites = Array.from({ length: 40 }, (_, i) => ({
 }));
 const CASES = {
   "a delete": {
-    keys: 12_000,
+    keys: 2600,
     valueBytes: 1,
     data: commandOf(CommandKind.deleteRange, 1, encodeDeleteRangeRequest, {
       ...ALL,
@@ -29,7 +29,7 @@ const CASES = {
     }),
   },
   "a lease revocation": {
-    keys: 12_000,
+    keys: 2600,
     valueBytes: 1,
     data: commandOf(CommandKind.leaseRevoke, 1, encodeLeaseRevokeRequest, { ID: 7n }),
   },
@@ -125,7 +125,7 @@ describe.each(Object.keys(CASES))("%s", (title) => {
 });
 
 test("applying a transaction does not read its ranges", () => {
-  const { fixture } = filled({ keys: 3000, valueBytes: 1000 });
+  const { fixture } = filled({ keys: 3000, valueBytes: 200 });
   const success = [{ request_put: { key: utf8("z") } }, ...Array(127).fill({ request_range: ALL })];
   const data = commandOf(CommandKind.txn, 1, encodeTxnRequest, { success });
   const seen = applyInSteps(fixture, data, () => true);
