@@ -2,6 +2,7 @@ import { expect, mock, test } from "bun:test";
 import { utf8 } from "../base/bytes.ts";
 import { crc32c } from "../base/crc32c.ts";
 import { runPaced, stepsOf, withBudget } from "../io/testing/with-budget.ts";
+import { StoreLoader } from "./restore.ts";
 import { newTestStore, numbered } from "./testing/test-store.ts";
 
 function rowsOf(database) {
@@ -146,3 +147,22 @@ test("raising the revision compacts the history and tells the listener", () => {
   store.raise(99);
   expect([store.compactRevision(), put("a"), onRaise.mock.calls.length]).toEqual([101, 102, 1]);
 });
+
+test.each(["sweep", "load"])(
+  "a %s returns the memory of scattered deleted keys before it ends",
+  (kind) => {
+    const { database, store, put, remove, compact } = newTestStore();
+    const names = numbered(36).map((name) => name.padEnd(30_000));
+    put(names);
+    remove(names.slice(24, 34));
+    store.scheduleCompaction(put("a"));
+    const [before, loader] = [store.indexBytes(), new StoreLoader({ database })];
+    expect(store.historyIndexBytes()).toBeGreaterThan(300_000);
+    if (kind === "sweep") compact();
+    else {
+      while (!withBudget(100, () => loader.step()));
+      store.replaceBy(loader);
+    }
+    expect(before - store.indexBytes()).toBe(2 ** 20);
+  },
+);

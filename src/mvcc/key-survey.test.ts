@@ -2,7 +2,7 @@ import { expect, test } from "bun:test";
 import { runSteps, STEP_UNITS } from "../base/budget.ts";
 import { utf8, utf8Text } from "../base/bytes.ts";
 import { openTestDatabase } from "../database/testing/open-test-database.ts";
-import { longestStep, runPaced, withBudget } from "../io/testing/with-budget.ts";
+import { longestStep, runPaced, stepsOf, withBudget } from "../io/testing/with-budget.ts";
 import { Store } from "./store.ts";
 import { newTestStore, numbered } from "./testing/test-store.ts";
 
@@ -116,4 +116,14 @@ test("a revision that can no longer be read is neither estimated nor prepared", 
   expect(
     [3, 2].map((revision) => withBudget(0, store.survey().prepareCounts(...RANGE, revision))),
   ).toEqual([true, false]);
+});
+
+test("a past size is estimated from the first hundred keys, and a search is charged by its work", () => {
+  const { store, put } = newTestStore();
+  put(numbered(150), 95);
+  put(numbered(99, 1), 5);
+  put(numbered(42, 150));
+  expect(runSteps(store.survey().estimateBytes(...RANGE, 3, 150))).toBe(1635);
+  const { units } = runPaced(stepsOf(() => store.survey().find(utf8("k100"), 3).nextId === 0));
+  expect(units).toBeCloseTo(10 + 192 * (1 / 16 + 5 / 256));
 });

@@ -201,3 +201,16 @@ test.each([
   blocks.clear();
   expect([blocks.bytes, blocks.find(1, LATEST, 1)]).toEqual([0, null]);
 });
+
+test("lists are right across deleted keys, and across leaves with and without a block", () => {
+  const store = openStore();
+  for (let i = 0; i < 170; i++) put(store, keyOf(i), i % 7);
+  for (const deleted of [130, 131, 169]) {
+    deleteRange(store, keyOf(deleted), keyOf(deleted + 1));
+    for (const [from, limit] of [
+      [120, 0],
+      [128, 4],
+    ])
+      check(store, { from, to: KEYS, back: 0, limit, keysOnly: false });
+  }
+});

@@ -149,7 +149,7 @@ test("totals are what a recount finds, through all that changes, loads or replac
 test("find gives the longest prefix of a key, and then the shorter ones", () => {
   const totals = new PrefixTotals();
   expect(totals.find(utf8("/a"))).toBeNull();
-  totals.setPrefixes(PREFIXES);
+  totals.setPrefixes(PREFIXES.toReversed());
   const around = (key: string) => {
     const found: string[] = [];
     for (let total = totals.find(utf8(key)); total !== null; total = total.outer) {
@@ -181,16 +181,14 @@ test("keys are counted in steps, and the settled total leaves out an open transa
   const { store, put, replace } = newTestStore();
   const totals = store.totals();
   put(numbered(500), 5);
+  const addEmpty = () => totals.setPrefixes([utf8("k"), utf8("z")]);
   totals.setPrefixes([]);
   expect([totals.isOn, totals.isCounted]).toEqual([false, true]);
-  for (const restart of [
-    () => totals.setPrefixes([utf8("k")]),
-    () => totals.setPrefixes([utf8("k"), utf8("z")]),
-    replace,
-  ]) {
+  for (const restart of [() => totals.setPrefixes([utf8("k")]), addEmpty, replace]) {
     restart();
     expect(totals.isCounted).toBe(false);
-    withBudget(0, () => store.countStep());
+    expect(withBudget(0, () => store.countStep())).toBe(restart === addEmpty);
+    expect(totals.list()[0].bytes).toBeWithin(10, restart === addEmpty ? 5004 : 12);
     put(numbered(3), 6);
     runPaced(
       stepsOf(() => store.countStep()),
@@ -199,6 +197,8 @@ test("keys are counted in steps, and the settled total leaves out an open transa
     );
     expect([totals.isCounted, totals.list()[0].bytes]).toEqual([true, 5003]);
   }
+  totals.setPrefixes([utf8("k")]);
+  expect(totals.isCounted).toBe(true);
   put("k", 6);
   const transaction = store.beginTransaction();
   transaction.deleteRange(utf8("k1498"), OPEN_END);

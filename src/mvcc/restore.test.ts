@@ -106,3 +106,31 @@ test("rows, compacted revisions and leases are loaded in steps", () => {
   expect(onLease).toHaveBeenCalledTimes(450);
   expect(onLoadStep.mock.calls.length).toBeWithin(4, 8);
 });
+
+test.each([
+  [3, 7],
+  [4, 5],
+  [5, 4],
+  [6, 3],
+])(
+  "after a compaction at %i, a load has %i revisions, from the rows or an earlier checkpoint",
+  (revision, revisions) => {
+    const { database, store, put, remove, compact } = newTestStore();
+    put(["a", "b", "c"]);
+    put("b");
+    remove("a");
+    put(["a", "c"]);
+    put("c");
+    const file = checkpointSegment(store);
+    compact(revision);
+    for (const bytes of [file, file.subarray(1)]) {
+      const loaded = newTestStore({ database, checkpoint: checkpointSource(bytes) }).store;
+      expect([loaded.indexSize().revisions, loaded.openedWith?.revision]).toEqual([
+        revisions,
+        bytes === file ? 6 : undefined,
+      ]);
+      const options = { revision, limit: 0 };
+      expect(loaded.range(...ALL_KEYS, options)).toEqual(store.range(...ALL_KEYS, options));
+    }
+  },
+);

@@ -3,6 +3,7 @@ import { budget } from "../base/budget.ts";
 import { utf8 } from "../base/bytes.ts";
 import { openTestDatabase } from "../database/testing/open-test-database.ts";
 import { runPaced, stepsOf } from "../io/testing/with-budget.ts";
+import { SpaceSample } from "./space-sample.ts";
 import { Store } from "./store.ts";
 import { newTestStore, numbered } from "./testing/test-store.ts";
 
@@ -88,12 +89,19 @@ test("on a slow disk, a sample reads few pages, and one in each step", () => {
 
 test("a store without history is measured exactly, from the index, and lists a thousand prefixes", () => {
   const { database, store, put, remove, compact } = newTestStore();
-  put(["gone/a", "tiny/", ...numbered(1010).map((name) => `${name}/`)], 4);
+  put(
+    [
+      "gone/a",
+      ...numbered(20).map((name) => `${name.slice(1)}/`),
+      ...numbered(1010).map((name) => `${name}/`),
+    ],
+    4,
+  );
   put(["large/a", "large/b"], 43);
   compact(remove("gone/a"));
   database.probedFile = null;
   const sample = store.beginSpaceSample();
-  runPaced(stepsOf(() => sample.step()));
+  expect(runPaced(stepsOf(() => sample.step())).units).toBeWithin(3120, 3200);
   const [first, ...others] = sample.result();
   expect(first).toEqual({ prefix: "large/", bytes: 200, errorBytes: 0, keys: 2 });
   expect(others.map(({ bytes }) => bytes)).toEqual(new Array(999).fill(60));
@@ -122,3 +130,26 @@ test.each([5, 12, 30])(
     ]);
   },
 );
+
+test("of millions of keys, every second one is looked at, and about 20,000 are chosen", () => {
+  const count = 4_000_000;
+  let copies = 0;
+  // The scan ends after the first hundredth of the keys.
+  const limits = [count];
+  const index = {
+    idLimit: () => limits.pop() ?? count / 100,
+    isHeld: () => true,
+    isLive: () => true,
+    valueBytes: () => 48,
+    sizes: { valueBytes: 48 * count },
+    liveCount: () => count,
+    revisionCount: () => count,
+    copyKey: () => ++copies && utf8("a/"),
+  };
+  const sample = new SpaceSample(() => ({ index }));
+  runPaced(stepsOf(() => sample.step()));
+  expect(copies).toBeWithin(195, 205);
+  expect(sample.result()).toEqual([
+    { prefix: "a/", keys: 200 * copies, bytes: 20_000 * copies, errorBytes: 0 },
+  ]);
+});

@@ -1,5 +1,6 @@
 import { expect, spyOn, test } from "bun:test";
 import { decodeKeyValue } from "../api/index.ts";
+import { budget } from "../base/budget.ts";
 import { utf8 } from "../base/bytes.ts";
 import { ALL_KEYS, newTestStore, numbered } from "./testing/test-store.ts";
 
@@ -107,4 +108,17 @@ test("records stay cached until a compaction removes rows, and within a limit th
   expect([countLookups(), countLookups()]).toEqual([42, 40]);
   lookups.mockReturnValue(undefined);
   expect(countLookups).toThrow("revision 2.0 is missing");
+});
+
+test("writing and reading a record are charged by its size", () => {
+  const { store, put } = newTestStore();
+  for (const work of [
+    () => put("a", 10_240),
+    () => store.getRecord(A),
+    () => store.readChanges(2, 0, () => true),
+  ]) {
+    const before = budget.total;
+    work();
+    expect(budget.total - before).toBeWithin(11, 13);
+  }
 });

@@ -94,3 +94,26 @@ test.each([
     from,
   );
 });
+
+test("a view with a limit sees all changes of earlier revisions, and a past count may need a walk", () => {
+  const { store, put, replace } = newTestStore();
+  put(["c", "b", "a"]);
+  put(["d", "e"]);
+  put("a");
+  replace();
+  const view = store.view(3, 1);
+  expect([
+    view.find(A),
+    view.modRevision(),
+    store.count(...ALL_KEYS, 2),
+    store.count(A, EMPTY_BYTES, 0),
+  ]).toEqual([true, 2, 3, 1]);
+});
+
+test("a read of cached blocks pauses between leaves", () => {
+  const { store, put } = newTestStore();
+  put(numbered(500));
+  const read = () => store.view().readInto(new RecordList(), ...ALL_KEYS, false);
+  expect(runPaced(read(), 170, 1).units).toBeGreaterThan(620);
+  expect(runPaced(read(), 32, 1).units).toBeLessThan(120);
+});

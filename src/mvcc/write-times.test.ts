@@ -1,6 +1,7 @@
 import { expect, test } from "bun:test";
 import { utf8 } from "../base/bytes.ts";
 import { decodeCbor } from "../base/cbor.ts";
+import { uint64Bytes } from "../database/index.ts";
 import { openTestDatabase } from "../database/testing/open-test-database.ts";
 import { FaultDisk } from "../io/testing/fault-disk.ts";
 import { WriteTimes } from "./write-times.ts";
@@ -188,3 +189,27 @@ test.each([
     expect(found.map((each) => (each.knownFrom ? "?" : each)).join("")).toBe(expected);
   },
 );
+
+test("an ambiguous second names the time from which all earlier runs have ended", () => {
+  expect(writtenAt([4, 7, 3, 9, 2, 6])(5, 20)).toEqual({ knownFrom: 10 });
+});
+
+test("one mark drops at most 16 compacted rows", () => {
+  const database = openTestDatabase();
+  for (let revision = 1; revision <= 20; revision++) {
+    const row = new Uint8Array(Float64Array.of(1, revision, revision).buffer);
+    database.put("meta", Buffer.concat([utf8("cairnWriteTimes"), uint64Bytes(revision)]), row);
+  }
+  new WriteTimes(database).note(30, 30, 30);
+  expect(rowsOf(database)).toHaveLength(4);
+});
+
+test("a step before the first mark changes nothing, and the state at a step can be found", () => {
+  const { times, at } = setup();
+  times.noteStep(1);
+  times.note(100, 1, NONE);
+  times.noteStep(3);
+  times.note(90, 3, NONE);
+  times.note(110, 3, NONE);
+  expect([50, 105, 111].map((second) => at(second, 5))).toEqual([1, 3, 5]);
+});

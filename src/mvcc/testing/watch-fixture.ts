@@ -83,7 +83,13 @@ export class WatchFixture {
         sink.bytes += byteCount;
       },
       deliverLarge(watcher, reader, header) {
-        const count = partsOf(reader).reduce((sum, part) => sum + part.eventCount, 0);
+        const parts = partsOf(reader);
+        if (parts === null) return sink.set.finishLarge(watcher, null);
+        let count = 0;
+        for (const part of parts) {
+          count += part.eventCount;
+          sink.bytes += part.byteCount;
+        }
         sink.seen.push(`large ${count}@${header}`);
         sink.set.finishLarge(watcher, count);
       },

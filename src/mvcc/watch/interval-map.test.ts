@@ -4,7 +4,7 @@ import { runs } from "../../io/testing/test-seed.ts";
 import { IntervalMap, OPEN_END } from "./interval-map.ts";
 
 const keyArbitrary = fc
-  .array(fc.constantFrom("a", "b", "\u0000", "\u00ff"), { minLength: 1, maxLength: 3 })
+  .array(fc.constantFrom("a", "b", "\u0000", "\u00ff"), { minLength: 1, maxLength: 2 })
   .map((letters) => letters.join(""));
 const endArbitrary = fc.oneof({ weight: 4, arbitrary: keyArbitrary }, fc.constant(OPEN_END));
 
@@ -12,7 +12,7 @@ test("IntervalMap finds what a list of intervals finds, through sets and deletes
   const command = fc.tuple(fc.constantFrom("set", "set", "delete"), keyArbitrary, endArbitrary);
   fc.assert(
     fc.property(
-      fc.array(command, { maxLength: 200 }),
+      fc.array(command, { maxLength: 80, size: "max" }),
       fc.array(keyArbitrary),
       (commands, points) => {
         const map = new IntervalMap<number>();
@@ -58,6 +58,7 @@ test.each([
   ["ascending", (i) => i],
   ["descending", (i) => -i],
   ["converging", (i) => (i % 2 === 0 ? i : 999 - i)],
+  ["converging from above", (i) => (i % 2 === 0 ? 999 - i : i)],
   ["scattered", (i) => (i * 97) % 255],
 ])("after %s changes, every lookup compares few intervals", (_, startOf) => {
   const map = new IntervalMap();
@@ -74,5 +75,15 @@ test.each([
       expect(compared).toBeLessThanOrEqual(5 * depthMax);
     }
     for (const start of starts.splice(20)) map.delete(start, start + 1);
+  }
+});
+
+test.each(["132", "312"])("intervals that are added in the order %s stay balanced", (order) => {
+  const map = new IntervalMap();
+  for (const start of order) map.set(start, "9", start);
+  for (const start of order) {
+    let depth = 0;
+    map.get({ valueOf: () => ++depth && `${start}.` }, "9");
+    expect(depth).toBe(2);
   }
 });

@@ -1,6 +1,6 @@
 import { expect, test } from "bun:test";
 import { SimClock } from "../../io/testing/sim-clock.ts";
-import { WatchFixture } from "../testing/watch-fixture.ts";
+import { MIB, WatchFixture } from "../testing/watch-fixture.ts";
 
 const FROM_HISTORY = { events: [] };
 /** Encoded size of an event without and with its previous value. */
@@ -75,19 +75,22 @@ test.each([
   ["it is canceled", (_, { set }) => set.cancel(0), []],
   ["its stream closes", (_, { set }) => set.close(), []],
 ])("a watcher gets no events if %s at any step before their delivery", (_, interrupt, expected) => {
-  for (let steps = 0; ; steps++) {
-    const fixture = start();
-    const sink = fixture.watch("a", "z", { withPrevious: true });
-    fixture.write(["a", "b"], 1, FROM_HISTORY);
-    fixture.source.compact(2);
-    for (let i = 0; i < steps; i++) fixture.hub.pump(0.1);
-    if (sink.seen.length > 0) break;
-    interrupt(fixture, sink);
-    fixture.run();
-    expect([sink.seen, fixture.source.pinCount, fixture.hub.statistics().slowWatchers]).toEqual([
-      expected,
-      0,
-      0,
-    ]);
+  for (const previousBytes of [1, 2 * MIB]) {
+    for (let steps = 0; ; steps++) {
+      const fixture = start();
+      fixture.source.previousBytes = previousBytes;
+      const sink = fixture.watch("a", "z", { withPrevious: true });
+      fixture.write(["a", "b"], 1, FROM_HISTORY);
+      fixture.source.compact(2);
+      for (let i = 0; i < steps; i++) fixture.hub.pump(0.1);
+      if (sink.seen.length > 0) break;
+      interrupt(fixture, sink);
+      fixture.run();
+      expect([sink.seen, fixture.source.pinCount, fixture.hub.statistics().slowWatchers]).toEqual([
+        expected,
+        0,
+        0,
+      ]);
+    }
   }
 });

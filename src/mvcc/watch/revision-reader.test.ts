@@ -44,7 +44,7 @@ test.each([
   (letters, length) => {
     const named = (text) => [...text].map((letter) => "p".repeat(length) + letter);
     const { events, open } = survey(named(letters));
-    const bounds = named("abefgkl");
+    const bounds = named("abdefgkl");
     for (const [at, start] of bounds.entries()) {
       for (const end of ["", ...bounds.slice(at + 1)]) {
         const wanted = events.filter(
@@ -155,4 +155,14 @@ test("a cache that exceeds 8 MiB drops its oldest entries down to 6 MiB", () => 
   expect(after("abcdd")).toBe("abcd");
   for (const name of "bb") parts.delete(name);
   expect(["e", "f"].map(after)).toEqual(["acde", "def"]);
+});
+
+test.each([
+  [1022, 0],
+  [1023, 32],
+])("eight unsorted chunks of %i KiB cost a second watcher %i reads", (kib, count) => {
+  const { events, open, readsOf } = survey([..."zbay".repeat(8)]);
+  const kv = new Uint8Array((kib * 1024) / 4);
+  for (const event of events) event.kv = kv;
+  expect([1, 2].map(() => readsOf(open("m", "")))).toEqual([32, count]);
 });

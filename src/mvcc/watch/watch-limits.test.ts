@@ -1,4 +1,5 @@
 import { expect, test } from "bun:test";
+import { budget } from "../../base/budget.ts";
 import { utf8 } from "../../base/bytes.ts";
 import { numbered } from "../testing/test-store.ts";
 import { MIB, WatchFixture } from "../testing/watch-fixture.ts";
@@ -27,6 +28,7 @@ test.each([
     const late = fixture.watch("a", "", { startRevision: 3 });
     fixture.run();
     expect([synced.seen, late.seen, fixture.source.pinCount]).toEqual([expected, expected, 0]);
+    expect(late.bytes / counts.reduce((a, b) => a + b)).toBeWithin(bytes, bytes + 11);
     const eventsTotal = 1 + 2 * counts.reduce((a, b) => a + b);
     expect(fixture.hub.statistics()).toEqual({
       streams: 2,
@@ -99,6 +101,7 @@ test("previous values make a revision large only for the watchers that want them
   fixture.source.compact(2);
   fixture.run();
   expect(sinks.map(({ seen }) => seen)).toEqual([["2@2"], ["large 2@2"]]);
+  expect(sinks[1].bytes).toBeGreaterThan(4 * MIB);
 });
 
 test("the surveys of the last four large revisions are kept while a watcher is behind", () => {
@@ -145,4 +148,68 @@ test("each kind of work gets an equal share of a step", () => {
   expect(fixture.hub.statistics().watchers).toBe(400 - 4);
   expect(fixture.run(12)).toBeLessThan(18);
   expect(fixture.hub.statistics()).toMatchObject({ watchers: 299, slowWatchers: 0 });
+});
+
+test.each([
+  ["told", {}, 165],
+  ["read from history", { events: [] }, 220],
+])(
+  "the work for 40 keys that are %s to 40 streams is charged, and done in steps",
+  (_, batch, units) => {
+    const fixture = new WatchFixture();
+    const sinks = numbered(40).map((key) => fixture.watch(key, ""));
+    fixture.stall();
+    fixture.write(numbered(40), 1, batch);
+    const steps = [];
+    for (let hasWork = true; hasWork; ) {
+      const before = budget.total;
+      hasWork = fixture.hub.pump(2);
+      steps.push(budget.total - before);
+    }
+    // Only sorting the window cannot be divided.
+    expect(steps.filter((spent) => spent > 4.5)).toHaveLength(1);
+    expect(steps.reduce((a, b) => a + b)).toBeWithin(units, units + 3);
+    for (const { seen } of sinks) expect(seen).toEqual(["1@3"]);
+  },
+);
+
+test("a watcher that catches up under constant writes becomes synced, and gets each event once", () => {
+  const fixture = new WatchFixture();
+  fixture.write("0");
+  const sinks = numbered(8).map(() => fixture.watch("0", "", { startRevision: 2 }));
+  for (let i = 0; i < 19; i++) {
+    fixture.hub.pump(4);
+    fixture.write("0");
+  }
+  expect(fixture.hub.statistics().slowWatchers).toBe(0);
+  fixture.run();
+  for (const { bytes } of sinks) expect(bytes).toBe(20 * 5);
+});
+
+test("revisions that wait reach only the watchers that are still there and have not got them", () => {
+  const fixture = new WatchFixture();
+  const [canceled, slow, ...others] = numbered(5).map(() => fixture.watch("0a", ""));
+  fixture.stall();
+  fixture.write(repeat(9, "0a"));
+  fixture.hub.pump(12);
+  canceled.set.cancel(0);
+  slow.writable = false;
+  fixture.write("0a", 1, { events: [] });
+  fixture.run();
+  expect([canceled.seen, slow.seen, slow.watcher.nextRevision]).toEqual([[], [], 3]);
+  for (const { seen } of others) expect(seen).toEqual(["9@3", "1@4"]);
+});
+
+test("a hub asks for no work and takes no pin while it has nothing to send", () => {
+  const fixture = new WatchFixture();
+  fixture.hub.onWork(() => expect.unreachable());
+  fixture.source.pinHistory = () => expect.unreachable();
+  fixture.write("a", 1, { events: [] });
+  const sink = fixture.watch();
+  fixture.write("a");
+  fixture.hub.onStoreReplaced();
+  sink.drain();
+  sink.writable = false;
+  fixture.write("a");
+  expect([sink.seen, fixture.hub.pump()]).toEqual([["1@3"], false]);
 });

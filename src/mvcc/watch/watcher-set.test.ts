@@ -92,6 +92,9 @@ test("the watchers below a revision are canceled once, whether or not they are s
   const sinks = [2, 3, 4].map((startRevision) => fixture.watch("a", "", { startRevision }));
   for (const { set } of [...sinks, ...sinks]) set.cancelBelow(4);
   expect(sinks.map(({ seen }) => seen)).toEqual([["compacted 4"], ["compacted 4"], []]);
+  expect(sinks[0].watcher.state).toBe("compacted");
+  sinks[0].set.cancel(0);
+  expect(fixture.hub.statistics().slowWatchers).toBe(0);
 });
 
 test("a response for which there is no memory is sent later", () => {

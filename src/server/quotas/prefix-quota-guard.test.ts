@@ -21,13 +21,17 @@ import {
 import { runSteps } from "../../base/budget.ts";
 import { EMPTY_BYTES, prefixRangeEnd, utf8, utf8Text } from "../../base/bytes.ts";
 import { SeededRandom } from "../../io/testing/seeded-random.ts";
+import { SimClock } from "../../io/testing/sim-clock.ts";
 import { forEachSeed } from "../../io/testing/test-seed.ts";
+import { withBudget } from "../../io/testing/with-budget.ts";
+import { newTestStore, numbered } from "../../mvcc/testing/test-store.ts";
 import { commandText } from "../../state/machine/index.ts";
 import { txnOf } from "../../state/machine/testing/operations.ts";
 import { MemberWorld } from "../testing/member-world.ts";
 import { RecordingProposer } from "../testing/stand-ins.ts";
 import { newTestCall, type TestCall } from "../testing/test-call.ts";
 import { MemberPrefixQuotas } from "./member-prefix-quotas.ts";
+import { PrefixQuotaGuard } from "./prefix-quota-guard.ts";
 
 class QuotaWorld extends MemberWorld {
   set(prefix: string, limit_bytes: number, puts_per_second = 0): string {
@@ -428,4 +432,42 @@ test("calls fail without a leader, and a proposed quota counts until its last pr
     expect(calls[at].error).toBe(errNoLeader);
   }
   expect(send("new").error).toBeNull();
+});
+
+test("keys are counted at once at a start, and by one background task for each later quota", () => {
+  const fixture = newTestStore();
+  fixture.put(numbered(20), 5);
+  const [tasks, quotas] = [[], { generation: -1 }];
+  const guard = new PrefixQuotaGuard({
+    quotas,
+    store: fixture.store,
+    background: { add: (task) => tasks.push(task) },
+    clock: new SimClock(),
+  });
+  for (const [prefixes, taskCount] of [
+    [["k"], 0],
+    [["k1"], 1],
+    [["k10"], 1],
+    [[], 0],
+  ]) {
+    quotas.generation++;
+    quotas.list = () => prefixes.map((prefix) => ({ prefix: utf8(prefix) }));
+    const used = [];
+    for (let i = 0; i < 2; i++)
+      withBudget(0, () =>
+        guard.read((uses) => used.push(...uses.map(({ usedBytes }) => usedBytes))),
+      );
+    expect([tasks.length, guard.isOn()]).toEqual([taskCount, prefixes.length > 0]);
+    for (const task of tasks.splice(0)) while (withBudget(0, task));
+    expect(used).toEqual(prefixes.flatMap(() => [200, 200]));
+  }
+});
+
+test("a pending transaction that shrinks a prefix makes no room for others", () => {
+  const world = new QuotaWorld().start();
+  world.put("/e/1", filled(96));
+  world.set("/e/", 100);
+  const branch = [remove("/e/1"), put("/e/2", 0)];
+  world.txn(branch, branch);
+  expect(world.outcome(world.txn([remove("/e/1"), put("/e/3", 0)]))).toMatch(FULL);
 });

@@ -217,6 +217,14 @@ test("compactions for the quota keep less and less, until a write fits", () => {
   expect([run(), reclaimer.compactionCount]).toEqual(["retry 1, compact 60", 3]);
 });
 
+test("a compaction for another limit keeps half, whatever those for the quota kept", () => {
+  const { run, facts, proposer } = start({ disk: "needsCompaction" }, [500]);
+  run();
+  proposer.waiters.pop().succeed();
+  facts.room = 900;
+  expect(run()).toBe("compact 70");
+});
+
 test.each([
   ["a rejection", NO_HISTORY],
   ["the end of the alarm", { alarm: OWN }],
@@ -314,4 +322,22 @@ test("a compaction that begins during a decision is awaited", () => {
     done();
   };
   expect(run()).toBe("hurry");
+});
+
+test("the reclaimer continues after a failed read, and after finding nothing to do", () => {
+  const { run, facts } = start({ readError: errNoLeader, disk: "freeing" }, [1]);
+  for (const changes of [{ readError: null }, { room: 0 }]) {
+    expect(run()).toBe("");
+    Object.assign(facts, changes);
+  }
+  expect(run()).toBe("compact 60");
+});
+
+test("a waiting write has the disks measured at each check, and again after the commit", () => {
+  const { run, disks, readers, onDisk } = start({}, [500]);
+  run(30);
+  const counts = [disks.measure, readers.check, onDisk.returnExcess].map(
+    (each) => each.mock.calls.length,
+  );
+  expect(counts).toEqual([4, 4, 1]);
 });

@@ -13,7 +13,6 @@ import {
   type UnaryCall,
 } from "../../api/index.ts";
 import { budget, runSteps, type Steps } from "../../base/budget.ts";
-import type { Need } from "../../state/auth/index.ts";
 import { type LeaseKeys, putNeed, txnNeed } from "../../state/machine/index.ts";
 import type { Access } from "../access/access.ts";
 import type { MemoryGuard } from "../memory/memory-guard.ts";
@@ -136,9 +135,8 @@ export class WriteAdmission {
   }
 
   /** A write without permission fails when it is applied, so it must neither raise the alarm nor use up a quota. */
-  *#isDenied(need: Need, context: CallContext): Steps<boolean> {
+  *#isDenied(need: ReturnType<typeof txnNeed>, context: CallContext): Steps<boolean> {
     const { access } = this.#parts;
-    if (!Array.isArray(need)) return access.refuse(context, need) !== null;
     for (let at = 0; at < need.length; at += PERMISSIONS_PER_CHECK) {
       if (access.refuse(context, need.slice(at, at + PERMISSIONS_PER_CHECK)) !== null) return true;
       budget.spend(Math.min(PERMISSIONS_PER_CHECK, need.length - at));

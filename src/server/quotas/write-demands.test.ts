@@ -112,3 +112,10 @@ test("the room that very many keys make is counted only in part", () => {
   expect(roomOf(names.map((name) => remove(name, `${name}z`)))).toBe(4850);
   expect(roomOf(names.map((name) => put(`z${name}`)))).toBe(0);
 });
+
+test("each operation costs a unit when it is searched, and another when it is measured", () => {
+  const measure = measurer(["k"], []);
+  const before = budget.total;
+  measure([...many(499, () => put("z")), put("k")]);
+  expect(budget.total - before).toBeCloseTo(1000);
+});

@@ -1,6 +1,7 @@
 import { expect, test } from "bun:test";
 import fc from "fast-check";
 import { longTest } from "../../../test/support/long-test.ts";
+import { budget } from "../../base/budget.ts";
 import { latin1Bytes, latin1Text, prefixRangeEnd } from "../../base/bytes.ts";
 import { AttachedKeys, type KeyCover } from "./attached-keys.ts";
 
@@ -79,3 +80,51 @@ test("keys and permission checks follow a model, whatever comes and goes", () =>
     }),
   );
 });
+
+test("a key is not mistaken for one with the same hash, or for a longer one", () => {
+  const keys = new AttachedKeys(7);
+  const names = ["22fx10a", "30p6eb7"];
+  const [first, second, longer] = [...names, `${names[1]}x`].map(latin1Bytes);
+  const searchesFor = (key) => {
+    const before = budget.total;
+    keys.leaseOf(key);
+    return Math.round(budget.total - before);
+  };
+  for (const key of [first, longer]) keys.attach(key, 1n);
+  // The second search shows that the hashes do collide.
+  expect([keys.leaseOf(second), searchesFor(second)]).toEqual([0n, 2]);
+  expect([2n, 2n, 3n].map((id) => keys.attach(second, id))).toEqual([0n, 0n, 2n]);
+  expect([first, second].map((key) => keys.attach(key, 0n))).toEqual([1n, 3n]);
+  expect([searchesFor(second), keys.keyAfter(0n, null)]).toEqual([1, null]);
+});
+
+test("a key at the end of a permitted range is outside of it, and a range may have no end", () => {
+  const keys = new AttachedKeys(0);
+  for (const letter of "ab") keys.attach(latin1Bytes(letter), 1n);
+  expect(
+    [new Letters("a"), { rangeOf: () => ({ end: null }) }].map((cover) =>
+      keys.areWithin(1n, cover),
+    ),
+  ).toEqual([false, true]);
+});
+
+test.each([
+  [15, 1, false],
+  [16, 8, true],
+  [16, 9, false],
+])(
+  "with %i ranges, the first of %i covers is remembered: %p",
+  (rangeCount, length, isRemembered) => {
+    const keys = new AttachedKeys(0);
+    const letters = "abcdefghijklmnop".slice(0, rangeCount);
+    for (const letter of letters) keys.attach(latin1Bytes(letter), 1n);
+    const covers = Array.from({ length }, () => new Letters(letters));
+    for (const cover of covers) keys.areWithin(1n, cover);
+    keys.attach(latin1Bytes("a1"), 1n);
+    covers[0].lookupCount = 0;
+    expect([keys.areWithin(1n, covers[0]), covers[0].lookupCount === 0]).toEqual([
+      true,
+      isRemembered,
+    ]);
+  },
+);

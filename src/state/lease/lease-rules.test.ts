@@ -35,7 +35,7 @@ function start(origin) {
     if (lessor.isDetached(1n)) return "detached";
     return lessor.has(1n) ? "stays" : "ends";
   };
-  return { lessor, outcome };
+  return { database, lessor, outcome };
 }
 
 test.each([
@@ -122,5 +122,19 @@ test("a lease is retained for one entry only", () => {
   expect([outcome(), lessor.ownLeaseOf(B)]).toEqual(["stays", 1n]);
   lessor.retain(2n);
   lessor.attach(B, 0n, 4);
+  expect(outcome()).toBe("detached");
+});
+
+test("a snapshot that overtakes an entry forgets the leases which that entry retained", () => {
+  const { database, lessor, outcome } = start("a put");
+  lessor.retain(1n);
+  lessor.detach(A);
+  const loader = lessor.loaderOf(database);
+  while (!loader.step());
+  loader.attach(A, 1n);
+  lessor.replaceBy(loader);
+  expect(lessor.ownLeaseOf(A)).toBe(1n);
+  lessor.retain(2n);
+  lessor.attach(A, 0n, 4);
   expect(outcome()).toBe("detached");
 });

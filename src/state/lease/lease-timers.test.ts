@@ -118,6 +118,17 @@ test("leases are scheduled, listed and loaded in steps", () => {
 
 test("a list of leases continues after the one that was just revoked", () => {
   const { lessor } = lead(3);
-  for (const { id } of lessor.leases()) lessor.beginRevoke(id);
+  for (const { id } of lessor.leases()) {
+    lessor.beginRevoke(id);
+    expect(lessor.has(9n)).toBe(false);
+  }
   expect(lessor.count()).toBe(0);
+});
+
+test("the queue entry of a renewed lease moves when it comes up", () => {
+  const { lessor, clock, takeAt } = lead();
+  runSteps(lessor.schedule());
+  clock.nowMs = 2000;
+  lessor.renew(1n);
+  expect([11_000, 11_999, 12_000].map(takeAt)).toEqual(["renewed", "none-due", 1n]);
 });

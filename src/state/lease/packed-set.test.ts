@@ -1,4 +1,5 @@
 import { expect, test } from "bun:test";
+import { budget } from "../../base/budget.ts";
 import { latin1Bytes, latin1Text } from "../../base/bytes.ts";
 import { SeededRandom } from "../../io/testing/seeded-random.ts";
 import { PackedSet } from "./packed-set.ts";
@@ -33,4 +34,56 @@ test.each([0, 48])("a set of width %d follows a sorted array and frees its memor
     expect(set.allocatedBytes()).toBeLessThanOrEqual(4 * model.join("").length);
   }
   expect(set.allocatedBytes()).toBe(0);
+});
+
+const itemOf = (number, length) => new Uint8Array(length).fill(number >> 8).with(1, number);
+
+function filled(width, length, count) {
+  const set = new PackedSet(width);
+  for (let number = 0; number < count; number++) set.add(itemOf(number, length), length);
+  return set;
+}
+
+function leafCounts(set) {
+  const counts = new Map();
+  for (let more = set.seek(null, 0); more; more = set.next())
+    counts.set(set.bytes, 1 + (counts.get(set.bytes) ?? 0));
+  return [...counts.values()];
+}
+
+test.each([
+  [16, 16, 255, [255]],
+  [16, 16, 256, [128, 128]],
+  [0, 2, 127, [127]],
+  [0, 2, 128, [64, 64]],
+  [0, 1024, 4, [2, 2]],
+  [0, 5000, 2, [1, 1]],
+])(
+  "with width %i, items of %i bytes are split at 4 KiB or 128 items: %i make %j",
+  (width, length, count, counts) => {
+    const set = filled(width, length, count);
+    expect(leafCounts(set)).toEqual(counts);
+    expect(set.allocatedBytes() / (length * count)).toBeWithin(1, 1.26);
+    const before = budget.total;
+    expect(set.find(new Uint8Array(length + 1), length + 1)).toBe(false);
+    expect(budget.total - before).toBeCloseTo(1);
+  },
+);
+
+test("leaves merge when they are half full together, and shrink below a quarter", () => {
+  const set = filled(512, 512, 8);
+  const states = [0, 7, 6, 5, 4, 3, 2].map((number) => {
+    set.find(itemOf(number, 512), 512);
+    set.remove();
+    return `${leafCounts(set)} in ${set.allocatedBytes()}`;
+  });
+  expect(states).toEqual([
+    "3,4 in 5120",
+    "3,3 in 5120",
+    "3,2 in 5120",
+    "4 in 2560",
+    "3 in 2560",
+    "2 in 2560",
+    "1 in 640",
+  ]);
 });

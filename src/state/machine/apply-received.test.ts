@@ -6,17 +6,21 @@ import {
   encodeLeaseGrantRequest,
   encodePutRequest,
   encodeTxnRequest,
+  errLeaseNotFound,
   type ProtoWriter,
   type TxnRequestInit,
 } from "../../api/index.ts";
 import { utf8 } from "../../base/bytes.ts";
 import { FaultDisk } from "../../io/testing/fault-disk.ts";
 import { runs } from "../../io/testing/test-seed.ts";
+import { withBudget } from "../../io/testing/with-budget.ts";
 import { applyGuardedPut } from "./apply-received.ts";
 import { CommandKind } from "./command.ts";
 import { decodeCommand } from "./command-codec.ts";
 import { ApplyCounters } from "./counters.ts";
+import { CommandLog } from "./testing/command-log.ts";
 import { commandOf, MachineFixture } from "./testing/machine-fixture.ts";
+import { put } from "./testing/operations.ts";
 
 const NUMBERS = ["version", "create_revision", "mod_revision"] as const;
 /** The log begins with its grant. */
@@ -103,3 +107,25 @@ test("applyGuardedPut changes nothing where the compare fails", () => {
   });
   expect(store.revision()).toBe(2);
 });
+
+test.each(["xb", "ax", "a", "abc"])(
+  "a guarded put of %s compares each number of another key, in one step",
+  (name) => {
+    const log = new CommandLog();
+    for (const key of ["z", "ab", "ab"]) log.txn([put(key)]);
+    const guarded = (target, number, lease) => ({
+      compare: [{ key: utf8("ab"), target, [NUMBERS[target]]: number }],
+      success: [put(name, { value: utf8("v"), lease })],
+    });
+    for (const target of NUMBERS.keys()) {
+      for (const number of [0, 2, 3, 4]) {
+        const request = guarded(target, number);
+        if (number === target + 2)
+          expect(withBudget(0, () => log.steps("txn", request).next()).value.succeeded).toBe(true);
+        else expect(log.run("txn", request).succeeded).toBe(false);
+      }
+    }
+    expect(log.run("txn", guarded(0, 2, 9n))).toBe(errLeaseNotFound);
+    expect(log.store.keyRevisions(utf8(name)).version).toBe(3);
+  },
+);

@@ -171,3 +171,34 @@ test("commands are formatted like etcd's log", () => {
     "",
   ]);
 });
+
+test("the writes of a new leader have no time until it marks one", () => {
+  const log = new CommandLog();
+  log.run("leaseCheckpoint", { second: 100 });
+  log.apply({ term: 1, index: 2, kind: 0, data: utf8("") });
+  log.txn([put("a")]);
+  expect(log.times.secondOf(2)).toBe(0);
+});
+
+test.each([
+  ["deleteRange", keys("a", "z")],
+  ["authRoleDelete", { role: "alice" }],
+])(
+  "the database does not commit in the middle of %s, and a stop finishes it after a spill",
+  (name, request) => {
+    const log = new CommandLog();
+    log.txn([put("a"), put("b")]);
+    withBudget(0, () => log.withUsers().steps(name, request, { user: "root" }).next());
+    expect(log.database.areCommitsHeld()).toBe(true);
+    log.database.heldBytes = mock(() => 0).mockReturnValueOnce(2 ** 20);
+    log.machine.finishEntry();
+    expect([log.database.areCommitsHeld(), log.machine.appliedIndex()]).toEqual([false, 2]);
+  },
+);
+
+test("under alarms too, a command of a newer release is reported as such", () => {
+  const log = new CommandLog();
+  for (const type of ["NOSPACE", "CORRUPT"]) log.alarm(type);
+  const data = encodeCommand(99, 1, 1, "", 0, utf8(""));
+  expect(() => log.apply({ term: 1, index: 3, kind: 0, data })).toThrow("unknown kind 99");
+});

@@ -40,5 +40,13 @@ test("a key is deleted when an open delete at or before it came after its last p
         expect(earlier.deleted(latin1Bytes(asked))).toBe(expected);
       }
     }),
+    {
+      examples: [
+        [
+          [{ deleteFrom: "b" }, { deleteFrom: "\xff" }, { deleteFrom: "a" }, { deleteFrom: "bb" }],
+          "a",
+        ],
+      ],
+    },
   );
 });

@@ -191,3 +191,9 @@ test("a summary without a common history is neither compared nor adopted", () =>
   expect(chain.position()).toEqual(chainOf(5, 20).position());
   expect(verdictOf(chainOf(0, 0), chainOf(0, 9))).toBeUndefined();
 });
+
+test("a chain that continues from a snapshot forgets its own marks", () => {
+  const chain = chainOf(0, 20);
+  chain.reset({ start: 30, index: 30, hash: 0 }, TermMarks.beginningAt(30, 1, 30), 30);
+  expect(chain.summary()).toEqual(chainOf(30, 30).summary());
+});

@@ -1,6 +1,6 @@
 // Entries of etcd's log have the effect that they had in etcd, also where cairn decides otherwise about
 // its own. What each version of etcd did was read in its sources and seen with real members.
-import { expect, test } from "bun:test";
+import { expect, spyOn, test } from "bun:test";
 import {
   AlarmRequestAlarmAction,
   AlarmType,
@@ -253,4 +253,16 @@ test("without the patch version, only a transaction on which versions disagree s
   };
   expect(() => log.txn([nested([put("r")])], options)).toThrow(expect.objectContaining(error));
   expect(["10.20.300-rc.1", "v3.5.1", "3.5"].map(etcdVersionNumber)).toEqual([10_020_300, 0, 0]);
+});
+
+test.each([
+  [3_006_999, "by-start"],
+  [3_007_000, "by-start-and-end"],
+])("etcd %i orders the permitted ranges %s", (requestId, order) => {
+  const log = new CommandLog().withUsers();
+  const refuse = spyOn(log.auth, "refuse");
+  const options = { user: ALICE, origin: 0, requestId };
+  log.run("deleteRange", keys("w", "a"), options);
+  log.txn([remove("w", "a")], options);
+  expect(refuse.mock.calls.map((call) => call[2])).toEqual([order, order]);
 });

@@ -7,6 +7,7 @@ import {
   type TxnRequestInit,
 } from "../../api/index.ts";
 import { utf8 } from "../../base/bytes.ts";
+import { runPaced } from "../../io/testing/with-budget.ts";
 import { KeyIntervals } from "./key-intervals.ts";
 import { checkTxn } from "./request-checks.ts";
 
@@ -55,4 +56,12 @@ test("the check of the largest transaction looks at no key more than a few times
   expect(number).toBe(43 * 43 * 42);
   // Each with each would be billions, and hold up everybody for ten seconds.
   expect(visited).toBeLessThan(100 * number);
+});
+
+test("intervals are merged in steps", () => {
+  const intervals = Array.from({ length: 80 }, (_, i) => ({
+    begin: `${100 + i}`,
+    end: `${100 + i}a`,
+  }));
+  expect(runPaced(new KeyIntervals().merge(intervals), 1, 2).units).toBeCloseTo(10);
 });

@@ -134,3 +134,19 @@ test("deadlines are left out unless a read asks for them and for values", () => 
     false,
   ]);
 });
+
+test.each([
+  [{ ignore_value: true }, "old", 0n],
+  [{ ignore_lease: true, value: utf8("new") }, "new", 6n],
+])("a put keeps only what it asks to keep (%#)", (fields, value, lease) => {
+  const log = start();
+  expect(log.run("put", { ...keys("s1"), ...fields })).toEqual({ header: { revision: 4 } });
+  expect(read(log, "s1")).toMatchObject([{ value: utf8(value), lease }]);
+});
+
+test("a lease that is granted again does not inherit the keys of the revoked one", () => {
+  const log = start();
+  log.run("leaseRevoke", { ID: 7n });
+  log.run("leaseGrant", { ID: 7n, TTL: 60 });
+  expect([...log.lessor.keysOf(7n)]).toEqual([]);
+});

@@ -101,6 +101,6 @@ test.each([
 });
 
 test("a nested transaction is encoded in steps too", () => {
-  const request = txnOf([nested(many(99, () => put("a")))]);
-  expect(runPaced(encodeLargeTxn(new ProtoWriter(), request), 1, 10).units).toBeCloseTo(50);
+  const request = txnOf([nested(many(99, () => put("a")))], [], [{}, {}]);
+  expect(runPaced(encodeLargeTxn(new ProtoWriter(), request), 1, 10).units).toBeCloseTo(52);
 });

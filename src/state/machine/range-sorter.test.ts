@@ -27,7 +27,10 @@ test.each([
     );
     expect([...runPaced(sorter.finish(), 30, 5).result]).toEqual(expected.slice(0, wanted));
     const comparisonUnits = valueBytes > 0 ? 3 : 1 / 16;
-    expect(budget.total - before).toBeLessThan(count * Math.log2(count) * comparisonUnits);
+    expect((budget.total - before) / comparisonUnits).toBeWithin(
+      valueBytes > 0 ? count : 2 * count,
+      count * Math.log2(count),
+    );
   },
 );
 

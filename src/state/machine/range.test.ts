@@ -123,5 +123,16 @@ test("the size of a response counts its records, its reads and the keys that are
   const sorting = new ResponseSize();
   budget.renew(0);
   const steps = pendingOf(large, { sort_target: MOD }).read(large.store, sorting);
-  expect(steps.some(() => sorting.heldBytes() === 400 + 600 * 12)).toBe(true);
+  const held = [...steps.map(() => sorting.heldBytes() - sorting.recordBytes())];
+  expect(Math.max(...held)).toBe(400 + 600 * 12);
+});
+
+test("sorting with a limit holds few keys, however many it visits", () => {
+  const size = new ResponseSize();
+  budget.renew(0);
+  const steps = pendingOf(large, { sort_order: DESCEND, min_mod_revision: 1, limit: 1 }).read(
+    large.store,
+    size,
+  );
+  expect(Math.max(...steps.map(() => size.current.sortingBytes()))).toBe(2 * 2 * 12);
 });

@@ -5,8 +5,10 @@ import {
   errNoSpace,
   errTimeout,
   errUserEmpty,
+  isRepeatedResponse,
 } from "../../api/index.ts";
 import { utf8 } from "../../base/bytes.ts";
+import { runPaced, stepsOf } from "../../io/testing/with-budget.ts";
 import { PendingResponse } from "./pending-response.ts";
 import { CommandLog } from "./testing/command-log.ts";
 import { keys, many, nested, put, range, remove } from "./testing/operations.ts";
@@ -43,6 +45,7 @@ test.each([
   [[put("c"), ALL, remove("c", "\0")], false],
   [[put("c"), put("a"), ALL, remove("d", "\0"), remove("b", "\0"), ALL], false],
   [[remove("b", "\0"), put("c"), put("e"), ALL, remove("d", "\0")], false],
+  [[remove("b", "\0"), ALL, put("b")], false],
   [[put("c"), ALL, remove("d", "\0")], true],
   [[ALL, put("c"), remove("c", "\0"), ALL], true],
   [[put("e"), ALL, remove("b", "c"), remove("d")], true],
@@ -122,4 +125,27 @@ test("a command whose proposer was more than 30 ticks behind is not applied", ()
   for (let second = 0; second <= 40; second++) log.idempotency.noteSecond(second, 1);
   expect(log.txn([], { ...ONCE, ticks: 9 })).toBe(errTimeout);
   expect(log.txn([], { ...ONCE, ticks: 10 }).succeeded).toBe(true);
+});
+
+test.each([
+  ["deleteRange", { ...keys("a", "z"), prev_kv: true }],
+  ["txn", { compare: [keys("b")], failure: [remove("b"), remove("c"), remove("d")] }],
+])("the repeat of a %s has the same response, and is marked", (name, request) => {
+  const log = start();
+  const replies = [1, 2].map(() => log.run(name, request, ONCE));
+  expect([replies[1], ...replies.map(isRepeatedResponse)]).toEqual([replies[0], false, true]);
+});
+
+test("the permissions of a repeat are checked in steps", () => {
+  const log = start().withUsers();
+  const command = ["txn", { success: many(40, () => range("r")) }, { ...ONCE, user: "alice" }];
+  log.run(...command);
+  const entry = log.entryOf(...command);
+  expect(
+    runPaced(
+      stepsOf(() => log.machine.apply(entry, () => {})),
+      5,
+      10,
+    ).units,
+  ).toBeWithin(49, 100);
 });

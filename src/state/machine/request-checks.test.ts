@@ -1,13 +1,23 @@
 import { expect, test } from "bun:test";
+import {
+  encoded,
+  encodePutRequest,
+  encodeTxnRequest,
+  ReceivedWrite,
+  receivePut,
+  receiveTxn,
+} from "../../api/index.ts";
 import { runSteps } from "../../base/budget.ts";
 import { utf8 } from "../../base/bytes.ts";
 import { runPaced } from "../../io/testing/with-budget.ts";
 import {
+  checkPut,
   checkTxn,
   checkTxnInSteps,
   isReadOnlyTxn,
   isSerializableTxn,
   leaseGrantCost,
+  putCost,
   shortestTtlMs,
   txnCost,
 } from "./request-checks.ts";
@@ -93,3 +103,26 @@ test.each([put, remove, range])(
     expect(units).toBeWithin(300, 700);
   },
 );
+
+test("a write that is not decoded gets the same results as a decoded one", () => {
+  const [operation, compare] = [put("a", { value }), [{ ...keys("a"), version: 1 }]];
+  const [putBytes, txnBytes] = [
+    encoded(encodePutRequest, operation.request_put),
+    encoded(encodeTxnRequest, { compare, success: [operation] }),
+  ];
+  const received = [
+    receivePut(putBytes, 0, putBytes.length),
+    receiveTxn(txnBytes, 0, txnBytes.length),
+  ];
+  for (const request of received) expect(request).toBeInstanceOf(ReceivedWrite);
+  const resultsOf = ([one, txn]) => [
+    checkPut(one),
+    putCost(one),
+    checkTxn(txn, 1),
+    checkTxn(txn, 0),
+    txnCost(txn),
+    shortestTtlMs(txn),
+    isReadOnlyTxn(txn),
+  ];
+  expect(resultsOf(received)).toEqual(resultsOf(received.map((request) => request.decoded())));
+});

@@ -1,6 +1,12 @@
 import { expect, test } from "bun:test";
 import { utf8, utf8Text } from "../../base/bytes.ts";
-import { latestRevision, META_CONF_STATE, writeEndedRestores } from "../../database/index.ts";
+import {
+  latestRevision,
+  META_CONF_STATE,
+  META_FINISHED_COMPACTION,
+  revisionKey,
+  writeEndedRestores,
+} from "../../database/index.ts";
 import { runPaced, stepsOf } from "../../io/testing/with-budget.ts";
 import { StoreLoader } from "../../mvcc/index.ts";
 import { adoptImage, readImageSummary, sealImage } from "./restore-image.ts";
@@ -12,10 +18,10 @@ const SUMMARY = { sourceRevision: 2 };
 const REQUEST = { id: "second", sourceRevision: 2, withUsers: false };
 const valued = (key, text) => put(key, { value: utf8(text) });
 
-function stateWith(operations) {
+function stateWith(operations, options = {}) {
   const log = new CommandLog();
   log.run("leaseGrant", { ID: 1n, TTL: 60 });
-  log.txn(operations, { startMs: 1 });
+  log.txn(operations, options);
   return log;
 }
 
@@ -75,6 +81,7 @@ test.each([false, true])(
     expect(auth.revision() > live.auth.revision()).toBe(withUsers);
     expect(["first", "second"].every((id) => membership.restores.hasEnded(id))).toBe(true);
     expect(utf8Text(database.get("meta", META_CONF_STATE))).toBe("{}");
+    expect(membership.neededRelease.get().version).toBe("0.4.0");
     expect(() => readImageSummary(database)).toThrow("not the image of a restore");
   },
 );
@@ -84,6 +91,7 @@ test("an image is adopted only for its own restore, and right after the applied 
   const adopt = (index, request) => () =>
     adoptImage(image.database, live.database, { index, term: 1 }, request);
   expect(utf8Text(image.database.get("meta", utf8("cairnImage")))).toBe('{"sourceRevision":2}');
+  expect(image.database.get("meta", META_FINISHED_COMPACTION)).toEqual(revisionKey(2, 0, false));
   expect(adopt(4, REQUEST)).toThrow("must be applied");
   expect(adopt(3, { ...REQUEST, sourceRevision: 1 })).toThrow("the image of another restore");
 });
@@ -95,19 +103,22 @@ function preview(live, operations) {
     stepsOf(() => loader.step()),
     50,
   );
-  return runPaced(previewRestore(live, database, loader), 150, 100).result;
+  return runPaced(previewRestore(live, database, loader), 150, 100);
 }
 
 test("a preview counts the differences, shows five of each kind, and releases the history", () => {
   const same = many(200, (i) => put(`same${i}`));
   const long = "a".repeat(200);
-  const live = stateWith([
-    ...same,
-    put("gone", { ttl_ms: 5 }),
-    put("lease"),
-    valued("value", "1"),
-    ...many(6, (i) => put(`z${i}`)),
-  ]).withUsers();
+  const live = stateWith(
+    [
+      ...same,
+      put("gone", { ttl_ms: 5 }),
+      put("lease"),
+      valued("value", "1"),
+      ...many(6, (i) => put(`z${i}`)),
+    ],
+    { startMs: 1 },
+  ).withUsers();
   const restored = [
     put(long),
     put(`${long}b`),
@@ -116,7 +127,9 @@ test("a preview counts the differences, shows five of each kind, and releases th
     valued("value", "2"),
     ...same,
   ];
-  expect(preview(live, restored)).toEqual({
+  const { result, units } = preview(live, restored);
+  expect(units).toBeWithin(800, 1000);
+  expect(result).toEqual({
     source: SUMMARY,
     revision: 2,
     added: 6,
@@ -144,7 +157,7 @@ test.each([
   ["a", "k8s:enc:aes", true],
   ["/registry/services/a", "k8s", false],
 ])("the key %s with the value %j belongs to Kubernetes: %p", (key, value, expected) => {
-  expect(preview(new CommandLog(), [valued(key, value), put("z")]).hasKubernetesObjects).toBe(
-    expected,
-  );
+  expect(
+    preview(new CommandLog(), [valued(key, value), put("z")]).result.hasKubernetesObjects,
+  ).toBe(expected);
 });
