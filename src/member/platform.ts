@@ -2,6 +2,7 @@
  * The interfaces through which the supervisor reaches the clock, the disk and the network. `system-platform.ts`
  * implements them with the operating system, and the simulators have their own implementation.
  */
+import type { Corruption } from "../database/index.ts";
 import type { Clock, Disk, DiskError } from "../io/index.ts";
 import type { PeerState } from "../self-managed/index.ts";
 import type { Member, MemberOptions, RemoteCluster } from "../server/index.ts";
@@ -18,13 +19,13 @@ export interface Platform {
   readonly disk: Disk;
   /** Checks the settings and creates the environment of the next member. Throws StartProblem. */
   prepare(request: StartRequest): Promise<Environment>;
-  /** Creates the listeners that stand in for a member while it waits for disk space, without starting them. */
-  createNoSpaceListeners(request: NoSpaceRequest): Promise<MemberListener[]>;
+  /** Creates the listeners that stand in for a member that cannot be opened yet, without starting them. */
+  createStandInListeners(request: StandInRequest): Promise<MemberListener[]>;
 }
 
-export interface NoSpaceRequest {
+export interface StandInRequest {
   readonly config: Config;
-  readonly cause: DiskError;
+  readonly cause: DiskError | Corruption;
   /** Whether clients can turn to other members. */
   readonly hasPeers: boolean;
 }

@@ -250,17 +250,18 @@ export class RunningMember {
   }
 
   /** Opens the client ports of a member that is still starting, for the requests that need no leader. */
-  serveEarly(cause: "no-quorum" | "catching-up"): void {
+  serveEarly(cause: "no-quorum" | "catching-up" | "repair"): void {
     if (this.isServingClients || this.isStopping) return;
     const { state, parts, memberId } = this.member;
     // A member publishes its client URLs through the log before it serves for the first time.
     const hasServed = (state.membership.member(memberId)?.clientUrls.length ?? 0) > 0;
-    parts.fence.earlyService = cause === "no-quorum" ? cause : hasServed ? "stale" : "empty";
+    parts.fence.earlyService =
+      cause === "no-quorum" ? cause : hasServed && cause !== "repair" ? "stale" : "empty";
     // A failure is reported when the member becomes ready and starts its listeners again.
     for (const each of this.#listeners.client) Promise.try(() => each.start()).catch(() => {});
   }
 
-  /** Sends all clients to other members, until it is called with false. */
+  /** Sends gRPC clients to other members, until it is called with false. */
   refuseClients(isRefusing: boolean): void {
     for (const listener of this.#listeners.client) listener.refuseClients(isRefusing);
   }

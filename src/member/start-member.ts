@@ -33,7 +33,7 @@ import { isSecureUrl } from "./settings/urls.ts";
  * probes them would never start the members that are missing for a quorum. During a normal restart
  * the ports stay closed, so that clients fail over at once.
  */
-const EARLY_OPENING_MS = 3000;
+export const EARLY_OPENING_MS = 3000;
 
 /** A start whose settings are checked. */
 export interface Start extends Environment {

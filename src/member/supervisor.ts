@@ -4,7 +4,7 @@
  */
 import { memberPaths } from "../base/member-paths.ts";
 import { takeOnce } from "../base/once.ts";
-import { isCorruption } from "../database/index.ts";
+import { type Corruption, isCorruption } from "../database/index.ts";
 import { type DiskError, isNoSpace, type ProcessMemory, pause } from "../io/index.ts";
 import type { MemberOptions } from "../server/index.ts";
 import { parseInitialCluster } from "../state/cluster/index.ts";
@@ -26,7 +26,7 @@ import {
   UnarchivedWrites,
 } from "./running-member.ts";
 import type { Config } from "./settings/flag-table.ts";
-import { openMember, prepareStart, type Start, serve } from "./start-member.ts";
+import { EARLY_OPENING_MS, openMember, prepareStart, type Start, serve } from "./start-member.ts";
 
 /** One pass of the loop. */
 interface Pass {
@@ -164,7 +164,7 @@ export class Supervisor {
     const paths = memberPaths(config["data-dir"], config["wal-dir"]);
     locks.relockDatabase(locks.guard(this.#platform.disk, paths), paths);
     const request = { config, cause, hasPeers: this.#hasPeers };
-    const listeners = signal.aborted ? [] : await this.#platform.createNoSpaceListeners(request);
+    const listeners = signal.aborted ? [] : await this.#platform.createStandInListeners(request);
     await Promise.all(listeners.map((listener) => listener.start()));
     await this.#spaceWait.wait(cause, signal);
     await Promise.all(listeners.map((listener) => listener.stop(0)));
@@ -258,13 +258,32 @@ export class Supervisor {
         repairCount: this.#repairs.count + this.#metaRepairs,
       });
     } catch (error) {
-      return recover(planned, error, repair);
+      const recovered = recover(planned, error, repair);
+      if (isCorruption(error) && host.embedding === undefined)
+        await this.#standIn(config, error, recovered);
+      return recovered;
     }
     this.#latest = running;
     pass.running = running;
     attachRestores(config, running.member, archive?.files ?? null, host.program);
     this.#locks.release();
     return this.#serve(start, running, repair);
+  }
+
+  /** Answers probes during a long repair, so that they do not restart the process in the middle of the transfer. */
+  async #standIn(config: Config, cause: Corruption, repair: Promise<Ending>): Promise<void> {
+    const ended = new AbortController();
+    const settled = Promise.allSettled([repair]).then(() => ended.abort());
+    await pause(this.#platform.clock, EARLY_OPENING_MS, ended.signal);
+    if (ended.signal.aborted) return;
+    const listeners = await this.#platform.createStandInListeners({
+      config,
+      cause,
+      hasPeers: true,
+    });
+    // The next start reports a port that cannot be opened.
+    await Promise.allSettled([settled, ...listeners.map(async (listener) => listener.start())]);
+    await Promise.all(listeners.map((listener) => listener.stop(0)));
   }
 
   async #serve(start: Start, running: RunningMember, repair: SelfRepair | null): Promise<Ending> {
@@ -287,7 +306,11 @@ export class Supervisor {
     if (!isCorruption(event)) return event;
     // Without peers or an archive, a member that is ready keeps serving the data that is intact.
     if (!isReady && !repair!.hasSource(running)) throw event;
-    return (await Promise.race([ended, repair!.fetchForRunning(running, event)])) ?? ended;
+    const opening = start.options.clock.setTimer(EARLY_OPENING_MS, () => {
+      if (!hasSockets(start.host)) running.serveEarly("repair");
+    });
+    const repaired = Promise.race([ended, repair!.fetchForRunning(running, event)]);
+    return (await repaired.finally(() => opening.cancel())) ?? ended;
   }
 
   #isStopRequested(): boolean {

@@ -60,9 +60,9 @@ export async function startMember(
       if (request.previous === "cut-over") currentPeers = membersOfCairn;
       return createEnvironment(request, host, currentPeers);
     },
-    createNoSpaceListeners: async (request) => {
-      const { noSpaceListeners } = await import("./network/no-space-listeners.ts");
-      return noSpaceListeners(request, host, clientConnectionsMax());
+    createStandInListeners: async (request) => {
+      const { standInListeners } = await import("./network/stand-in-listeners.ts");
+      return standInListeners(request, host, clientConnectionsMax());
     },
   };
   return new Promise((resolve, reject) => {

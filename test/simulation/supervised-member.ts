@@ -261,7 +261,7 @@ export abstract class SupervisedMember {
     const platform: Platform = {
       clock: this.process,
       disk: this.disk,
-      createNoSpaceListeners: async () => [],
+      createStandInListeners: async () => [],
       prepare: async (request) => {
         this.latest.#checkAlive();
         if (request.previous !== null) this.latest.#onRestart(request.previous);

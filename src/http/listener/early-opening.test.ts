@@ -68,3 +68,14 @@ test.each(["stopped", "shared"])("the port of a %s listener does not open early"
   await new Promise(setImmediate);
   expect(port()).toBeUndefined();
 });
+
+test("a listener that turns gRPC clients away still serves probes", async () => {
+  const { listener, port } = setup();
+  await listener.start();
+  listener.refuseClients(true);
+  const grpc = connect(port(), "127.0.0.1").resume();
+  grpc.write("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n");
+  await once(grpc, "close");
+  const response = await fetch(`http://127.0.0.1:${port()}/livez`, { keepalive: false });
+  expect([grpc.bytesRead, await response.text()]).toEqual([0, "served"]);
+});

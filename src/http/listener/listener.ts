@@ -235,7 +235,7 @@ export class Listener implements SessionServices {
     if (this.#address.kind === "unix") removeStaleSocket(this.#address.path);
   }
 
-  /** Begins or ceases to turn clients away. The port stays bound, so ceasing cannot fail. */
+  /** Sends gRPC clients to other members, until it is called with false. Probes over HTTP/1 are still served. */
   refuseClients(isRefusing: boolean): void {
     this.#isRefusing = isRefusing;
     if (isRefusing) for (const session of this.#sessions.values()) session.drain();
@@ -315,9 +315,8 @@ export class Listener implements SessionServices {
   #admit(socket: Socket): boolean {
     const { connectionsMax = Number.POSITIVE_INFINITY } = this.#options;
     const isFull = this.#connectionCount >= connectionsMax;
-    const isClosed = this.#stopping || this.#isRefusing;
-    if (isClosed || (isFull && this.#handshakes?.makeRoom() !== true)) {
-      if (!isClosed) {
+    if (this.#stopping || (isFull && this.#handshakes?.makeRoom() !== true)) {
+      if (!this.#stopping) {
         this.ended.note("too_many_connections", this, { "remote-addr": peerAddressOf(socket) });
       }
       socket.destroy();
@@ -447,8 +446,7 @@ export class Listener implements SessionServices {
       socket.pause();
       socket.unshift(seen);
       this.#handshakes!.join(socket, () => this.#upgrades!.emit("connection", socket));
-    } else if (found === "http2" && this.#options.isHttp1Only === true) socket.destroy();
-    else if (found === "http2") this.#startHttp2(socket, info, seen);
+    } else if (found === "http2") this.#startHttp2(socket, info, seen);
     else if (found === "http1") this.#startHttp1(socket, info, seen);
     else {
       socket.setNoDelay(true);
@@ -458,6 +456,10 @@ export class Listener implements SessionServices {
   }
 
   #startHttp2(socket: Socket, info: ConnectionInfo, seen: Buffer | null): void {
+    if (this.#isRefusing || this.#options.isHttp1Only === true) {
+      socket.destroy();
+      return;
+    }
     socket.setNoDelay(true);
     const session = new Http2Session(this, socket, { ...info, httpVersion: "2" });
     this.#sessions.set(socket, session);

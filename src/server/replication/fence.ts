@@ -24,7 +24,8 @@ export interface SplitGuard {
 
 /**
  * Why clients can connect to a member that is not ready. A member that is catching up is "stale" if it has served
- * before, and otherwise "empty": it then knows neither the keys nor whether authentication is on.
+ * before, and otherwise "empty": it then knows neither the keys nor whether authentication is on. A start that
+ * has found its database corrupt counts as empty too.
  */
 export type EarlyService = "no-quorum" | "stale" | "empty";
 

@@ -216,6 +216,25 @@ describeLong("a member with a flipped bit", () => {
   );
 
   test.concurrent(
+    "passes its liveness probe while its start waits for an intact database",
+    async () => {
+      await using cluster = await start(2, [NO_SCRUB]);
+      const intact = await cluster.waitForLeader();
+      const member = await follower(cluster);
+      await expectRepair(cluster, member, async () => {
+        await member.terminate();
+        await intact.terminate();
+        flipAt(member, positionsOf(member, "members_removed"));
+        cluster.restart(member);
+        await cluster.wait("the probe", async () => (await page(member, "/livez")) === "200 ok\n");
+        expect(await page(member, "/readyz")).toMatch(/^503 .*repairing its database/);
+        cluster.restart(intact);
+      });
+    },
+    TEST_MS,
+  );
+
+  test.concurrent(
     "takes an older database if the only intact member is far behind",
     async () => {
       await using cluster = await start(3, [

@@ -1,4 +1,4 @@
-/** The listeners of a process that waits for disk space. They pass `/livez`, and reject the rest with the cause. */
+/** The listeners of a process that waits for disk space or a repair. They pass `/livez`, and reject the rest. */
 import { EtcdError, errNoSpace, GrpcCode } from "../../api/index.ts";
 import {
   type FetchHandler,
@@ -10,17 +10,16 @@ import {
   sizedResponse,
 } from "../../http/index.ts";
 import { BunClock } from "../../io/bun/index.ts";
-import { Background } from "../../io/index.ts";
-import type { NoSpaceRequest } from "../platform.ts";
+import { Background, isNoSpace } from "../../io/index.ts";
+import type { StandInRequest } from "../platform.ts";
 import type { MemberHost } from "../running-member.ts";
 import { sharedPorts } from "../settings/urls.ts";
 import { prepareTls } from "./prepare-tls.ts";
 
-const METRICS = "# TYPE cairn_disk_full gauge\ncairn_disk_full 1\n";
 const PLAIN_TEXT = { "content-type": "text/plain; charset=utf-8" };
 
-export function noSpaceListeners(
-  { config, cause, hasPeers }: NoSpaceRequest,
+export function standInListeners(
+  { config, cause, hasPeers }: StandInRequest,
   { log, sockets = [] }: MemberHost,
   connectionsMax: number,
 ): Listener[] {
@@ -28,23 +27,28 @@ export function noSpaceListeners(
   const prepared = prepareTls(config, clock, log);
   if ("failure" in prepared) return [];
   const tls = prepared.certificates.client;
-  const reason = `the member is waiting for disk space: ${cause.message}`;
-  const message = `${errNoSpace.message}: ${reason}`;
+  const isFull = isNoSpace(cause);
+  const reason = isFull
+    ? `the member is waiting for disk space: ${cause.message}`
+    : "the member is repairing its database";
+  const message = `${isFull ? errNoSpace.message : "etcdserver"}: ${reason}`;
+  const code = isFull ? errNoSpace.code : GrpcCode.Unavailable;
+  const gauge = isFull ? "cairn_disk_full" : "cairn_database_corrupt";
   const methods = handledMethods(({ clientStream }) => {
     // Clients open watches and lease renewals again only after Unavailable.
-    const error = new EtcdError(clientStream ? GrpcCode.Unavailable : errNoSpace.code, message);
+    const error = new EtcdError(clientStream ? GrpcCode.Unavailable : code, message);
     return (_request: never, call: { fail(error: EtcdError): void }) => call.fail(error);
   });
   const grpc = new GrpcServer({ clock, methods, inflate: inflateGzip });
   const fetch: FetchHandler = (request) => {
     const { pathname, searchParams: query } = new URL(request.url);
     if (/^\/livez\b/.test(pathname)) return sizedResponse("ok\n", 200, PLAIN_TEXT);
-    if (pathname === "/metrics") return sizedResponse(METRICS, 200, PLAIN_TEXT);
-    if (pathname !== "/health")
-      return json(503, { error: message, code: errNoSpace.code, message });
+    if (pathname === "/metrics")
+      return sizedResponse(`# TYPE ${gauge} gauge\n${gauge} 1\n`, 200, PLAIN_TEXT);
+    if (pathname !== "/health") return json(503, { error: message, code, message });
     // Older liveness probes use this form.
     if (query.get("serializable") === "true") return json(200, { health: "true", reason: "" });
-    return json(503, { health: "false", reason: `DISK FULL: ${reason}` });
+    return json(503, { health: "false", reason: isFull ? `DISK FULL: ${reason}` : reason });
   };
   const background = new Background(clock);
   const open = (url: string, extra: Partial<ListenerOptions>): Listener =>
