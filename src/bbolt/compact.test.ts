@@ -1,6 +1,7 @@
-import { expect, test } from "bun:test";
+import { expect, mock, test } from "bun:test";
 import { utf8 } from "../base/bytes.ts";
 import { TreeCheck, TreeCompact, TreeFile } from "./index.ts";
+import { bucketEntry, builtTree, leaf } from "./testing/built-pages.ts";
 import { MemoryFile } from "./testing/memory-file.ts";
 import { BucketModel, expectSameTree } from "./testing/tree-model.ts";
 
@@ -123,4 +124,35 @@ test("SnapshotReader copies the state of its transaction while later ones go on"
     write.commitNow();
     expect(checkAll(copy)).toEqual([]);
   }
+});
+
+test("TreeCompact copies the given number of entries in a step, and commits every 4 MiB", () => {
+  const file = new MemoryFile();
+  const compact = new TreeCompact(
+    builtTree([leaf("a", ["b", new Uint8Array(2 ** 22 - 3)], "c")]).beginRead(),
+    TreeFile.open(file, options),
+  );
+  const steps = (count) => Array.from({ length: count }, () => compact.step(1));
+  expect(steps(3)).toEqual(["more", "more", "commit"]);
+  const done = mock();
+  compact.commit(done);
+  while (file.waiting.length > 0) file.completeSync();
+  expect([done.mock.calls, steps(1)]).toEqual([[[null]], ["more"]]);
+  compact.abandon();
+  expect(steps(1)).toEqual(["done"]);
+});
+
+test("TreeCompact copies any number of inline buckets with their sequences", () => {
+  const target = builtTree([leaf()]);
+  const compact = new TreeCompact(
+    builtTree([leaf(bucketEntry("a", leaf("k"), 3), bucketEntry("b", leaf("k"), 4))]).beginRead(),
+    target,
+  );
+  while (compact.step(99) === "commit") compact.commitNow();
+  const bucket = target.beginRead().root().bucket(utf8("b"));
+  expect([bucket.sequence(), bucket.get(utf8("k")), target.sizeBytes()]).toEqual([
+    4,
+    utf8("v"),
+    6 * 1024,
+  ]);
 });

@@ -1,6 +1,7 @@
-import { expect, test } from "bun:test";
+import { expect, spyOn, test } from "bun:test";
 import { utf8, utf8Text } from "../base/bytes.ts";
-import { branch, bucketEntry, builtTree, leaf } from "./testing/built-pages.ts";
+import { branch, bucketEntry, builtFile, builtTree, leaf } from "./testing/built-pages.ts";
+import { TreeFile } from "./tree-file.ts";
 
 const KEYS = ["b", "d", "f", "h", "j"];
 const NODES = [branch({ b: 4, f: 5, h: 6 }), leaf("b", "d"), leaf("f"), leaf("h", "j")];
@@ -55,4 +56,19 @@ test("readers and writers never take a bucket for a value, or a value for a buck
       ["a", "b", "k", "z"].filter((key) => root[method](utf8(key)) !== undefined);
     expect(["get", "peek", "bucket"].map(found)).toEqual([["k"], ["k"], ["b"]]);
   }
+});
+
+test("a key before all others is not found, and peeks within one leaf read it once", () => {
+  const file = builtFile(NODES);
+  const root = TreeFile.open(file, { pageCacheBytes: 1 << 20 })
+    .beginRead()
+    .root();
+  const reads = spyOn(file, "readAt");
+  const peek = (key) => [root.peek(utf8(key)) !== undefined, reads.mock.calls.length];
+  expect([..."abdf"].map(peek)).toEqual([
+    [false, 2],
+    [true, 2],
+    [true, 2],
+    [true, 3],
+  ]);
 });

@@ -241,3 +241,25 @@ test.each([
     expected,
   );
 });
+
+test("a move continues with the next bucket if its own was deleted, and passes an empty root", () => {
+  const write = builtTree([
+    leaf(bucketEntry("a", leaf()), bucketEntry("b", 4), bucketEntry("c", 5)),
+    leaf(sized(0, 500)),
+    leaf(),
+  ]).beginWrite();
+  const move = new TailMove(4);
+  withBudget(0, () => move.step(write));
+  write.root().deleteBucket(utf8("a"));
+  expect(withBudget(400, () => move.step(write))).toBe(true);
+  write.plan();
+  expect(write.dropped).toEqual([4, 3, 2]);
+});
+
+test("a tree can be used after a sweep has removed all of its leaves", () => {
+  const change = (root) => {
+    root.sweep(EMPTY_BYTES, 99, () => "remove");
+    root.put(utf8("k"), EMPTY_BYTES);
+  };
+  expect(layoutAfter(threeLevels(), 0.5, change)).toBe("1");
+});

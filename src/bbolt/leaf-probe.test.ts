@@ -1,5 +1,6 @@
 // The leaves are page 4 and pages 5 to 7. Page 8 has no header.
 import { expect, test } from "bun:test";
+import { runSteps } from "../base/budget.ts";
 import { utf8Text } from "../base/bytes.ts";
 import { withBudget } from "../io/testing/with-budget.ts";
 import { LeafProbe } from "./leaf-probe.ts";
@@ -44,4 +45,21 @@ test("a probe ends at a failed read, and at an entry that exceeds its leaf", () 
 
 test("a probe pauses at each page and entry once its budget is spent", () => {
   expect([1000, 0.5, 0].map((units) => probe(7, { units }).pauses)).toEqual([0, 1, 5]);
+});
+
+test("the search for the start of a leaf ends at a free page, at the first page, or after 8192 pages", () => {
+  const readsFrom = ([pageId, isInUse]) => {
+    let reads = 0;
+    runSteps(
+      new LeafProbe({ pageBytes: PAGE_BYTES, read: () => ++reads && isInUse }).visit(pageId, null),
+    );
+    return reads;
+  };
+  expect(
+    [
+      [5, false],
+      [5, true],
+      [9000, true],
+    ].map(readsFrom),
+  ).toEqual([1, 5, 8192]);
 });

@@ -2,6 +2,7 @@
 import { describe, expect, mock, test } from "bun:test";
 import { budget } from "../base/budget.ts";
 import { utf8, utf8Text } from "../base/bytes.ts";
+import { DiskError } from "../io/index.ts";
 import { TreeCheck } from "./check.ts";
 import { TreeCompact } from "./compact.ts";
 import { NO_FREELIST } from "./meta.ts";
@@ -126,6 +127,18 @@ describe.each([
   ],
   ["page 3: refers to a bucket that cannot be found by its name", HIDDEN_BUCKET, "b", "compact"],
   ["page 3: keys 0 and 1 are out of order", [leaf("m", "b")], "b", "get put walk copy"],
+  [
+    "page 6: has keys that overlap its neighbour's range",
+    [TWO_LEAVES, branch({ b: 6 }), branch({ m: 7 }), leaf("b", "c", "m"), leaf("m")],
+    "b",
+    "delete",
+  ],
+  [
+    "page 6: has keys that belong to another leaf",
+    [TWO_LEAVES, branch({ b: 6 }), branch({ m: 7 }), leaf("n"), leaf("m")],
+    "b",
+    "sweep",
+  ],
   ["page 4: neither in use nor free", [leaf("b"), leaf("m")], "b", "scrub copy"],
 ])("%s", (message, nodes, key, operations) => {
   test.each(operations.split(" "))("is reported by %s", (operation) => {
@@ -220,4 +233,41 @@ test.each([
 ])("page %d of a truncated file %s", (pageId, reason) => {
   const file = new PagedFile(builtFile([leaf()]), PAGE_BYTES, 5, 0);
   expect(() => file.page(pageId, NO_CHECKSUM)).toThrow(`page ${pageId}: ${reason}`);
+});
+
+test.each(["get", "seek", "put", "delete", "sweep", "record", "move"])(
+  "%s takes a path of more than 48 branches for a loop",
+  (operation) => {
+    const run = (depth) => () =>
+      OPERATIONS[operation](
+        builtTree([...Array.from({ length: depth }, (_, i) => branch({ b: 4 + i })), leaf("b")]),
+        utf8("b"),
+      );
+    expect(run(47)).not.toThrow();
+    expect(run(49)).toThrow("is part of a loop");
+  },
+);
+
+test.each([
+  ["is the root of a bucket nested too deep", 514, (child) => leaf(bucketEntry("b", child))],
+  [
+    "is part of a loop",
+    49,
+    (child) => (child === 4 ? leaf(bucketEntry("b", child)) : branch({ b: child })),
+  ],
+])("a deletion ends at a page that %s", (reason, depth, parentOf) => {
+  const run = (length) => () =>
+    writer(
+      builtTree([...Array.from({ length }, (_, i) => parentOf(4 + i)), leaf("b")]),
+    ).deleteBucket(utf8("b"));
+  expect(run(depth - 1)).not.toThrow();
+  expect(run(depth)).toThrow(reason);
+});
+
+test("an error of the disk during the walk is no finding of the check", () => {
+  const { file, meta } = builtTree([leaf()]).beginRead();
+  file.readPage = () => {
+    throw new DiskError("read", "db", "EBADF", "closed");
+  };
+  expect(() => new TreeCheck({ file, meta }).run()).toThrow(DiskError);
 });

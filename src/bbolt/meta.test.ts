@@ -1,12 +1,13 @@
-import { expect, mock, test } from "bun:test";
+import { expect, mock, spyOn, test } from "bun:test";
+import { crc32 } from "../base/crc32.ts";
 import { DiskError } from "../io/index.ts";
 import { FaultDisk } from "../io/testing/fault-disk.ts";
 import { TreeCheck } from "./check.ts";
-import { decodeMetaPage, encodeMetaPage, NO_FREELIST } from "./meta.ts";
-import { createEmpty, hasInvalidMeta, readNewestMeta } from "./open-file.ts";
+import { decodeMeta, decodeMetaPage, encodeMetaPage, NO_FREELIST } from "./meta.ts";
+import { createEmpty, hasInvalidMeta, readMetas, readNewestMeta } from "./open-file.ts";
 import { FLAG_META, NO_CHECKSUM } from "./page.ts";
 import { readPageHeader } from "./page-decode.ts";
-import { metaOf, PAGE_BYTES, withWords } from "./testing/built-pages.ts";
+import { builtFile, leaf, metaOf, PAGE_BYTES, withWords } from "./testing/built-pages.ts";
 import { MemoryFile } from "./testing/memory-file.ts";
 import { TreeFile } from "./tree-file.ts";
 
@@ -134,6 +135,7 @@ test("only a readable file of at most four pages without meta pages is blank", (
       },
     });
   expect(TreeFile.isBlank(failing("EIO"))).toBe(false);
+  expect(readMetas(failing("EIO"))[0]).toBe("cannot be read from the disk: EIO");
   for (const read of [TreeFile.isBlank, readNewestMeta])
     expect(() => read(failing("EACCES"))).toThrow(DiskError);
 });
@@ -147,4 +149,29 @@ test("a new file gets its meta pages after the others are durable, and its lengt
     "write write sync write write sync preallocate",
   );
   expect(new TreeCheck(TreeFile.open(file, { pageCacheBytes: 0 }).beginRead()).run()).toEqual([]);
+});
+
+test.each([512, 3072, 131_072])("no file is created with pages of %d bytes", (pageBytes) => {
+  expect(() => createEmpty(new MemoryFile(), pageBytes, 0)).toThrow(
+    "a page size is a power of two",
+  );
+});
+
+test("a meta page is truncated if it begins too late in its buffer, and invalid if both copies are", () => {
+  expect(decodeMeta(bboltMeta(), PAGE_BYTES - 79)).toBe("is truncated");
+  const page = withWords(encodeMetaPage(EXTENDED, 0), { 20: 3, 84: 4 });
+  expect(decodeMetaPage(withWords(page, { 148: crc32(page.subarray(80, 148)) }))).toBe(
+    "has unsupported version 4",
+  );
+});
+
+test.each([
+  [{}, 1],
+  [{ isSynced: true }, 0],
+  [{ readOnly: true }, 0],
+])("opening with %j takes %d syncs", (options, count) => {
+  const file = builtFile([leaf()]);
+  const syncs = spyOn(file, "syncNow");
+  TreeFile.open(file, { pageCacheBytes: 0, ...options });
+  expect(syncs).toHaveBeenCalledTimes(count);
 });

@@ -8,6 +8,7 @@ import { type FreePages, readFreePages } from "./free-pages.ts";
 import { encodeFreelistPage, freelistChecksum } from "./freelist-page.ts";
 import { TreeCheck, TreeFile, TreeScrub } from "./index.ts";
 import { encodeMetaPage } from "./meta.ts";
+import { builtTree, leaf } from "./testing/built-pages.ts";
 import { MemoryFile } from "./testing/memory-file.ts";
 
 const PAGE_BYTES = 1024;
@@ -81,3 +82,16 @@ test.each(["neither in use nor free", "both in use and free"])(
     expect(() => scrub(reopened)).toThrow(`page ${pageId}: ${reason}`);
   },
 );
+
+test("an audit accounts for provisional commits before it, and ignores a file that has replaced its own", () => {
+  const tree = builtTree([leaf("a"), leaf()], [4]);
+  const write = tree.beginWrite();
+  write.root().delete(utf8("a"));
+  write.makeProvisional();
+  write.commitNow();
+  const scrubOf = (audit, read) =>
+    withBudget(0, () => new TreeScrub(audit).step(read, () => builtTree([leaf()]).beginWrite()));
+  expect(scrubOf(tree.beginAudit(), tree.beginProvisionalRead())).toBe(true);
+  const audit = builtTree([leaf()]).beginAudit();
+  expect(scrubOf(audit, builtTree([leaf()]).beginRead())).toBe(true);
+});

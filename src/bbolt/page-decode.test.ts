@@ -1,15 +1,16 @@
 // Pages that etcd wrote have no checksum, so every field is tested on both sides of its limit.
 // Each page is page 5 of a file with 9 pages. Its elements begin at offsets 16 and 32.
 import { expect, test } from "bun:test";
-import { utf8 } from "../base/bytes.ts";
+import { bytesToHex, utf8 } from "../base/bytes.ts";
 import {
   decodeBucketValue,
   encodeBucketValue,
   encodeInlineBucketValue,
   fitsInline,
 } from "./bucket-value.ts";
-import { FLAG_BRANCH, FLAG_FREELIST, Page } from "./page.ts";
-import { verifyChecksum } from "./page-checksum.ts";
+import { Node } from "./node.ts";
+import { FLAG_BRANCH, FLAG_FREELIST, NO_CHECKSUM, Page } from "./page.ts";
+import { storedChecksum, verifyChecksum } from "./page-checksum.ts";
 import { decodePage, headProblem, readPageHeader } from "./page-decode.ts";
 import { branch, bucketEntry, leaf, PAGE_BYTES, runOf, withWords } from "./testing/built-pages.ts";
 
@@ -134,3 +135,34 @@ test.each([0, 1, 31, 32, 40])(
     }
   },
 );
+
+test("the tag, the page's checksum and those of its buckets lie between the elements and the first key", () => {
+  const node = leaf(bucketEntry("a", 2), "b", bucketEntry("c", 3));
+  node.setChildChecksum(0, 0x11);
+  node.setChildChecksum(2, 0x22);
+  const copy = new Node(true);
+  copy.absorb(node, 0, 3);
+  const run = runOf(copy, 5);
+  expect(bytesToHex(run.subarray(64, 80))).toMatch(/^637263.{8}110000002200000061$/);
+  expect([0, 2].map((index) => new Page(5, 1, run.buffer).childChecksum(index))).toEqual([
+    0x11, 0x22,
+  ]);
+  // With the first key in that place, the checksums are missing.
+  const without = (keyAt) =>
+    new Page(5, 1, withWords(run, { 20: keyAt - 16 }).buffer).childChecksum(0);
+  expect([without(71), without(64), storedChecksum(run)]).toEqual(Array(3).fill(NO_CHECKSUM));
+});
+
+test.each([
+  [31, 0],
+  [32, 2],
+  [101, 1],
+])("%d keys from 1000 on have a known common prefix of %d bytes", (count, bytes) => {
+  expect(new Page(5, 1, runOf(manyKeys(count), 5).buffer).prefixBytes).toBe(bytes);
+});
+
+test("a value is never compared as a part of its key", () => {
+  const keys = ["k", ...Array.from({ length: 31 }, (_, i) => `kk${10 + i}`)];
+  const page = new Page(5, 1, runOf(leaf(...keys.map((key) => [key, utf8("k")])), 5).buffer);
+  expect([page.prefixBytes, page.search(utf8("k")), page.search(utf8("ka"))]).toEqual([1, 0, ~1]);
+});

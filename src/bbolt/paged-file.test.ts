@@ -72,11 +72,11 @@ test.each([
 
 test("a raw read has zeros behind the end, and other errors than a bad sector are no corruption", () => {
   const { disk, file } = setup();
-  const target = new Uint8Array(6).fill(9);
+  const target = new Uint8Array(7).fill(9);
   disk.truncate(3 * PAGE_BYTES + 1);
   file.readRaw(target, 2, 3, 3 * PAGE_BYTES);
   expect([[...target], [...file.readOrZeros(2, 3 * PAGE_BYTES)]]).toEqual([
-    [9, 9, 3, 0, 0, 9],
+    [9, 9, 3, 0, 0, 9, 9],
     [0, 0],
   ]);
   file.rewritePage(3);

@@ -2,9 +2,11 @@ import { expect, test } from "bun:test";
 import { budget } from "../base/budget.ts";
 import { utf8 } from "../base/bytes.ts";
 import { crc32 } from "../base/crc32.ts";
+import { Freelist } from "./freelist.ts";
 import { TailMove, TreeCheck, TreeFile } from "./index.ts";
 import { encodeMetaPage } from "./meta.ts";
 import { MemoryFile } from "./testing/memory-file.ts";
+import { UsageMap } from "./usage-map.ts";
 
 const PAGE_BYTES = 1024;
 const options = { pageCacheBytes: 1 << 18, pageBytes: PAGE_BYTES, freelistBytesMax: PAGE_BYTES };
@@ -176,4 +178,56 @@ test("a file with a map shrinks in a defragmentation", () => {
   for (let n = 0; n < 3; n++) change(tree, () => {});
   expect(tree.sizeBytes() / PAGE_BYTES).toBeLessThan(usedPages * 1.05);
   expect(problemsOf(tree)).toEqual([]);
+});
+
+/** Plans a map for 600 pages of only 16 bytes, so that it has five parts and a directory of three pages. */
+function smallMap(previous, free, firstPageId) {
+  const size = { pageBytes: 16, pageCount: 600 };
+  const freelist = new Freelist();
+  for (const id of free) freelist.addFree(id);
+  const freed = [];
+  let next = firstPageId;
+  const allocator = {
+    allocate(count) {
+      next += count;
+      return next - count;
+    },
+    free: (...run) => freed.push(run),
+  };
+  const { map, changed } = UsageMap.plan(previous, freelist, allocator, size);
+  const bytes = new Uint8Array(700 * 16);
+  for (const [id, page] of map.pages()) bytes.set(page, id * 16);
+  const read = (fields) =>
+    UsageMap.read((length, at) => bytes.slice(at, at + length), {
+      ...size,
+      usageMap: map.root,
+      ...fields,
+    });
+  return { map, written: changed.map(({ pageId }) => pageId), freed, bytes, read };
+}
+
+test("a map is read back from its pages, unless one is corrupt or does not fit the file", () => {
+  const { map, bytes, read } = smallMap(null, [31, 32, 128, 599], 592);
+  const again = read();
+  const unused = Array.from({ length: 602 }, (_, id) => id).filter((id) => !again.isUsed(id));
+  expect([unused, again.isUsed(640)]).toEqual([[0, 1, 31, 32, 128, 599, 600, 601], false]);
+  expect([map.pageCount, [...map.pageIds()]]).toEqual([8, [...map.pages().keys()]]);
+  expect([read({ pageCount: 599 }), smallMap(null, [], 2).read({ pageCount: 512 })]).toEqual([
+    null,
+    null,
+  ]);
+  for (const id of map.pageIds()) {
+    bytes[id * 16 + 15] ^= 1;
+    expect(read()).toBeNull();
+    bytes[id * 16 + 15] ^= 1;
+  }
+});
+
+test.each([
+  [2, [2, 4]],
+  [597, [599, 600, 601]],
+])("of a map at page %d, the next one replaces the parts in %j", (first, replaced) => {
+  const { written, freed } = smallMap(smallMap(null, [], first).map, [300], 50);
+  expect(freed).toEqual([...replaced.map((id) => [id, 1]), [first + 5, 3]]);
+  expect(written.length).toBe(replaced.length + 1);
 });

@@ -1,11 +1,19 @@
-import { expect, test } from "bun:test";
+import { expect, spyOn, test } from "bun:test";
 import { utf8 } from "../base/bytes.ts";
 import { SeededRandom } from "../io/testing/seeded-random.ts";
 import { forEachSeed } from "../io/testing/test-seed.ts";
 import { TreeCheck } from "./check.ts";
 import { NO_FREELIST } from "./meta.ts";
 import { readNewestMeta } from "./open-file.ts";
-import { bucketEntry, builtFile, builtTree, leaf, PAGE_BYTES } from "./testing/built-pages.ts";
+import { KEY_BYTES_MAX } from "./page.ts";
+import {
+  branch,
+  bucketEntry,
+  builtFile,
+  builtTree,
+  leaf,
+  PAGE_BYTES,
+} from "./testing/built-pages.ts";
 import { MemoryFile } from "./testing/memory-file.ts";
 import { TreeFile } from "./tree-file.ts";
 import { growthStepBytes } from "./write-transaction.ts";
@@ -160,3 +168,101 @@ test.each([
     ).toEqual([0, undefined]);
   },
 );
+
+test.each([
+  [16_382, false],
+  [16_384, true],
+])("after %d pages were freed at once, another commit may release more: %p", (count, isBehind) => {
+  const file = builtFile([leaf()], [], { pageCount: 20_000 });
+  file.preallocate(20_000 * PAGE_BYTES);
+  const tree = TreeFile.open(file, { pageCacheBytes: 0 });
+  const write = tree.beginWrite();
+  write.free(4, count);
+  write.commitNow();
+  tree.beginWrite().releasePages();
+  expect(tree.hasPagesToRelease()).toBe(isBehind);
+});
+
+test("a freelist and a usage map replace each other without losing a page", () => {
+  const file = builtFile([leaf()]);
+  for (const freelistBytesMax of [0, 0, PAGE_BYTES, 0, PAGE_BYTES]) {
+    const tree = TreeFile.open(file, { pageCacheBytes: 0, freelistBytesMax });
+    for (let i = 0; i < 2; i++) {
+      expectAccounted(tree);
+      commit(tree, KEY);
+    }
+    // The two meta pages and the root are in use, and either the freelist or a part with its directory.
+    expect((tree.sizeBytes() - tree.freeBytes()) / PAGE_BYTES).toBe(freelistBytesMax === 0 ? 5 : 4);
+  }
+});
+
+test("a provisional commit stores only the tree, and its pages are reused when its last reader closes", () => {
+  const tree = builtTree([leaf()]);
+  tree.beginRead();
+  const [first, second] = [0, 1].map(
+    () => commit(tree, KEY, true) ?? [tree.beginProvisionalRead(), tree.beginProvisionalRead()],
+  );
+  const pendingAfter = (read) => read.close() ?? tree.pendingBytes() / PAGE_BYTES;
+  expect([tree.sizeBytes() / PAGE_BYTES, [second[0], ...first].map(pendingAfter)]).toEqual([
+    6,
+    [3, 3, 2],
+  ]);
+});
+
+test("a failed commit does not count, and ends its transaction", () => {
+  const file = builtFile([leaf()]);
+  const tree = TreeFile.open(file, { pageCacheBytes: 0 });
+  const write = tree.beginWrite();
+  write.commit(() => {});
+  expect(() => write.rollback()).toThrow("only an open writer");
+  file.failSync = true;
+  file.completeSync();
+  expect(tree.transactionId()).toBe(1);
+  expect(() => write.root()).toThrow("has not ended");
+});
+
+test.each([0, 1])(
+  "meta page %d counts as lost if it is invalid, whether or not it is the latest",
+  (slot) => {
+    const file = builtFile([leaf()]);
+    const tree = TreeFile.open(file, { pageCacheBytes: 0 });
+    const before = file.content();
+    tree.rewriteMeta();
+    expect(file.content()).toEqual(before);
+    file.writeManyAt([new Uint8Array(PAGE_BYTES)], slot * PAGE_BYTES);
+    expect(tree.hasIntactMetas()).toBe(false);
+  },
+);
+
+test.each([
+  ["ascending", (n) => n],
+  ["descending", (n) => 39 - n],
+  ["scattered", (n) => (n * 17) % 40],
+])("long %s keys are all found, and no node in memory becomes too large", (order, numberAt) => {
+  const tree = builtTree([leaf()]);
+  const write = tree.beginWrite();
+  const root = write.root();
+  const keyOf = (n) => new Uint8Array(KEY_BYTES_MAX).fill(n);
+  const isBounded = (node) => node === null || (!node.isTooLarge && node.children.every(isBounded));
+  for (let n = 0; n < 40; n++) {
+    root.put(keyOf(numberAt(n)), Uint8Array.of(numberAt(n)));
+    if (order !== "ascending") expect(isBounded(root.rootUnit())).toBe(true);
+  }
+  // Full leaves at the end of the tree are written before the commit.
+  if (order !== "scattered") expect(write.allocated.length > 0).toBe(order === "ascending");
+  const values = Array.from({ length: 40 }, (_, n) => root.get(keyOf(n))?.[0]);
+  expect(values).toEqual([...Array(40).keys()]);
+});
+
+test("a commit caches its branches, and leaves buckets alone that were only read", () => {
+  const file = builtFile([branch({ b: 4, k: 5 }), leaf(bucketEntry("b", leaf())), leaf("k")]);
+  const tree = TreeFile.open(file, { pageCacheBytes: MIB });
+  const write = tree.beginWrite();
+  expect(write.root().bucket(utf8("b")).delete(KEY)).toBe(false);
+  write.root().put(KEY, KEY);
+  write.commitNow();
+  const reads = spyOn(file, "readAt");
+  const root = tree.beginRead().root();
+  expect([root.get(KEY), reads.mock.calls.length, write.dropped]).toEqual([KEY, 1, [5, 3, 2]]);
+  expect(root.bucket(utf8("b"))).toBe(root.bucket(utf8("b")));
+});
