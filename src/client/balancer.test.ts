@@ -53,6 +53,8 @@ test.each([errTimeout, errNoLeader])(
   async (error) => {
     const { errors, reached } = await afterTimeout(errTimeout);
     errors[1] = error;
-    expect(await reached()).toEqual([0, 0, 1, 1]);
+    // A call that is rejected for lack of a leader is also retried there.
+    const expected = error === errNoLeader ? [0, 0, 0, 0, 1, 1, 1, 1] : [0, 0, 1, 1];
+    expect(await reached()).toEqual(expected);
   },
 );

@@ -292,3 +292,14 @@ test("a dial timeout of 0 is no limit, neither for connecting nor for the login"
   await patient.logIn();
   expect((await patient.kv.range({ key: KEY })).count).toBe(1);
 });
+
+test("a write that a member without a leader rejects is tried once for each endpoint", async () => {
+  let rejections = 1;
+  const onRequest = (_name, _request, call) =>
+    rejections-- > 0 ? call.finish(14, "etcdserver: no leader") : call.answer({});
+  const both = client([(await member(onRequest)).endpoint, (await member(onRequest)).endpoint]);
+  await both.kv.put({ key: KEY });
+  rejections = 5;
+  const { message } = await errorOf(both.kv.put({ key: KEY }));
+  expect([message, rejections]).toEqual(["etcdserver: no leader", 3]);
+});

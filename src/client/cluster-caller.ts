@@ -222,7 +222,11 @@ export abstract class ClusterCaller<Method extends Pick<RpcRow, "path" | "isRead
         });
         continue;
       }
-      const isRefused = options.awaitsLeader === true && REFUSALS.includes(outcome.message);
+      // A member that cannot keep up reports no leader, so even a call that does not wait for one tries the others.
+      const isRefused =
+        options.awaitsLeader === true
+          ? REFUSALS.includes(outcome.message)
+          : outcome.message === errNoLeader.message && attempt + 1 < this.endpointCount;
       const hadNoEffect = isRefused || outcome instanceof UnsentError;
       mayHaveHappened ||= !hadNoEffect;
       const isUnavailable = outcome.code === GrpcCode.Unavailable;
