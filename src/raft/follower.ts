@@ -10,6 +10,9 @@ import { ForkedHistory } from "./forked-history.ts";
 import type { Append, Heartbeat, InstallSnapshot, Message } from "./message.ts";
 import type { RaftCore } from "./raft-core.ts";
 
+/** Election timeouts after which a forwarded read is forgotten. A retry would be no faster on a slow link. */
+const READ_ELECTIONS = 10;
+
 export function stepFollower(core: RaftCore, message: Message): void {
   switch (message.kind) {
     case "append":
@@ -47,7 +50,7 @@ export function stepFollower(core: RaftCore, message: Message): void {
 export function tickFollower(core: RaftCore): void {
   const { electionTimeoutTicks } = core.options;
   core.electionElapsedTicks++;
-  core.forwardedReads.expire(core.ticks - electionTimeoutTicks, core.abortedReads);
+  core.forwardedReads.expire(core.ticks - READ_ELECTIONS * electionTimeoutTicks, core.abortedReads);
   if (core.failoverVoters !== null) {
     campaignInFailover(core);
     return;

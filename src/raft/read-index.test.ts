@@ -251,8 +251,10 @@ describe("from a follower", () => {
     one.raft.step(heartbeat({ from: 3, term: 2 }));
     one.raft.readIndex(4);
     one.settle();
-    one.tick(9);
-    one.raft.step(heartbeat({ from: 3, term: 2 }));
+    for (let i = 0; i < 11; i++) {
+      one.tick(9);
+      one.raft.step(heartbeat({ from: 3, term: 2 }));
+    }
     one.settle();
     expect(one.abortedReads).toEqual([1, 2, 3]);
     one.tick();

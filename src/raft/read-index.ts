@@ -114,7 +114,7 @@ interface ForwardedBatch {
 
 /**
  * Reads of a follower. Those of a turn go to the leader in one message with a new id. They are
- * aborted if the leader changes or does not answer for an election timeout.
+ * aborted if the leader changes or does not answer for a long time.
  */
 export class ForwardedReads {
   #gathering: ReadContext[] = [];
