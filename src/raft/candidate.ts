@@ -51,6 +51,8 @@ const REPEATING_TICKS = 2;
 
 /** Starts another campaign if this one was not won in time. */
 export function tickCandidate(core: RaftCore, role: Candidate): void {
+  // Earlier releases grant a pre-vote even while they sync their vote, so another campaign would overtake this one.
+  if (role.kind === "candidate" && core.electionGraceTicks > 0) return;
   core.electionElapsedTicks++;
   if (!core.isPromotable()) return;
   if (core.electionElapsedTicks < core.electionPatienceTicks) {

@@ -15,10 +15,10 @@ import type { Candidate } from "./roles.ts";
 
 export type CampaignKind = "pre-election" | "election" | "transfer";
 
-/** Ticks for which a voter waits longer for a candidate's request, for each tick of its own sync. */
-const EXTRA_WAIT_FACTOR = 5;
-/** Limit of that wait in election timeouts, because the candidate's disk may hang. */
-const EXTRA_WAIT_ELECTIONS_MAX = 2;
+/** Ticks for which a member waits for the others' syncs in an election, for each tick of its own. */
+const GRACE_FACTOR = 7;
+/** Limit of that wait in election timeouts, because their disks may hang. */
+const GRACE_ELECTIONS_MAX = 3;
 
 /** Starts a campaign, or its next phase, unless this member must not lead now. */
 export function campaignIfAllowed(core: RaftCore, kind: CampaignKind): Refusal | null {
@@ -41,16 +41,13 @@ export function campaignAfterTimeout(core: RaftCore): void {
 /**
  * Replaces the tick of a member without a leader while its term or vote is being synced, so that the
  * election timeout leaves out that time. A candidate announces its term, because the others would
- * become candidates too before they get its request. They then wait for their own disks, and some
- * more, because the candidate's sync may take longer even on an equal disk.
+ * become candidates too before they get its request. They then wait for their own disks.
  */
 export function tickPendingVote(core: RaftCore): void {
   const { id: from, term } = core;
   core.needsPreVote = true;
-  if (core.vote === 0n) {
-    const ticksMin = -EXTRA_WAIT_ELECTIONS_MAX * core.options.electionTimeoutTicks;
-    core.electionElapsedTicks = Math.max(ticksMin, core.electionElapsedTicks - EXTRA_WAIT_FACTOR);
-  }
+  const ticksMax = GRACE_ELECTIONS_MAX * core.options.electionTimeoutTicks;
+  core.electionGraceTicks = Math.min(ticksMax, core.electionGraceTicks + GRACE_FACTOR);
   if (core.role.kind !== "candidate" || core.announcedTerm === term) return;
   core.announcedTerm = term;
   for (const to of core.configuration.voters) {

@@ -45,6 +45,8 @@ export class RaftCore {
   electionPatienceTicks = 0;
   /** Sequence of the Ready that is making the current term and vote durable, or 0. */
   pendingVoteSequence = 0;
+  /** Ticks for which the election may still be waiting for other disks, judged by the duration of that sync. */
+  electionGraceTicks = 0;
   /** Latest term that this member has announced as a candidate with a slow disk. */
   announcedTerm = 0;
   /**
@@ -170,6 +172,7 @@ export class RaftCore {
     this.role = role;
     this.leader = this.id;
     this.needsPreVote = false;
+    this.electionGraceTicks = 0;
     this.#restartTimeout();
     return role;
   }
@@ -232,6 +235,7 @@ export class RaftCore {
     this.leaderHeardTick = this.ticks;
     this.leader = leader;
     this.needsPreVote = false;
+    this.electionGraceTicks = 0;
     this.failoverVoters = null;
   }
 
@@ -343,8 +347,8 @@ export class RaftCore {
     const granted = mayVote && this.log.isUpToDate(message.lastIndex, message.lastTerm);
     const header = { from: this.id, to: message.from, ...this.commitMark() };
     if (isPreVote) {
-      // The current election is still waiting for this disk, and the next one would be no faster.
-      if (granted && this.pendingVoteSequence > 0) return;
+      // The current election is still waiting for a disk, and the next one would be no faster.
+      if (granted && (this.pendingVoteSequence > 0 || this.electionGraceTicks > 0)) return;
       const term = granted ? message.term : this.term;
       this.send({ kind: "pre-vote-response", ...header, term, granted });
     } else if (granted) {

@@ -26,6 +26,7 @@ export function tickRole(core: RaftCore): void {
     tickPendingVote(core);
     return;
   }
+  if (core.electionGraceTicks > 0) core.electionGraceTicks--;
   switch (core.role.kind) {
     case "follower":
       tickFollower(core);
