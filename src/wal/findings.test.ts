@@ -5,18 +5,22 @@ import { runSteps } from "../base/budget.ts";
 import { ENTRY_MEMBERSHIP } from "../base/entry-kind.ts";
 import { DiskError } from "../io/index.ts";
 import { withBudget } from "../io/testing/with-budget.ts";
+import { readBatchHeader } from "./batch-header.ts";
+import { advance, startState } from "./chain.ts";
 import { membershipEntriesAfter } from "./entries-after.ts";
 import { FLAG_MARK, FLAG_SEGMENT_START } from "./format.ts";
 import { LogReader } from "./log-reader.ts";
 import { seemsWithoutMembershipChange } from "./membership-look.ts";
 import { newestSnapshotMark, readEntries } from "./recovery.ts";
+import { headerAfterDamage, isAfter } from "./resume-point.ts";
 import { segmentName } from "./segment-name.ts";
-import { DIRECTORY, entryAt, flipped, TestLog, withHeader } from "./testing/test-log.ts";
+import { encodeSegmentStart } from "./segment-start.ts";
+import { SegmentWindow } from "./segment-window.ts";
+import { cutAt, DIRECTORY, entryAt, flipped, TestLog, withHeader } from "./testing/test-log.ts";
 import { EMPTY_HARD_STATE } from "./types.ts";
 import { WriteAheadLog } from "./write-ahead-log.ts";
 
 const zeroed = (from, to) => (bytes) => bytes.fill(0, from, to);
-const cutAt = (length) => (bytes) => bytes.subarray(0, length);
 
 /** Returns a log whose first segment has entries 1 to 3, and whose second one has entry 4. */
 const twoSegments = () => new TestLog({ segmentBytes: 1032 }).commit(4);
@@ -351,4 +355,71 @@ test("the check reports a commit index beyond the last entry", () => {
     verdict: "damaged",
     finding: { file: world.path(), offset: 504, reason },
   });
+});
+
+test("an unreadable segment is not blamed on the one before it", () => {
+  const world = twoSegments();
+  const file = world.path(1);
+  world.disk.refuse = (_, path) => (path === file ? "EIO" : null);
+  expect(runSteps(world.log.scrub())).toMatchObject([{ file }]);
+});
+
+test("a log is not resumed at a value that looks like a batch, unless the length of its own batch is unknown", () => {
+  const resumedAfter = (change) => {
+    const world = new TestLog().commit(1, 600).commit(1);
+    world.edit((bytes) => {
+      bytes.copyWithin(512, 288, 384);
+    });
+    world
+      .edit(withHeader(512, { offset: 512, number: 9, previous: { lastIndex: 77 } }))
+      .edit(change);
+    const chain = startState();
+    advance(chain, readBatchHeader(world.disk.contents(world.path()), 0));
+    return headerAfterDamage(new SegmentWindow(world.disk.open(world.path())), chain).previous
+      .lastIndex;
+  };
+  expect([flipped(), flipped(288), withHeader(288, { number: 1 })].map(resumedAfter)).toEqual([
+    1, 77, 77,
+  ]);
+});
+
+test("resume points are ordered by segment, and then by offset", () => {
+  const points = [
+    [1, null],
+    [1, { offset: 8 }],
+    [1, { offset: 16 }],
+    [2, null],
+  ].map(([segment, header]) => ({ segment, header }));
+  for (const [at, point] of points.entries())
+    expect(points.filter((other) => isAfter(point, other))).toEqual(points.slice(0, at));
+});
+
+test("a mark in the last bytes of a segment proves a sync, also behind a stray byte", () => {
+  const world = new TestLog({ segmentBytes: 1032 }).commit(3);
+  world.log.markSynced();
+  world.edit(zeroed(720, 936)).edit(flipped(803));
+  expect(() => world.recover()).toThrow("batch 5 at offset 936 was written after");
+});
+
+test("a changed batch that ends with its file is corrupt, and one that the file cuts off is torn", () => {
+  const verdictAt = (length) =>
+    new TestLog({ segmentBytes: 512 })
+      .commit(1, 600)
+      .edit(flipped(700))
+      .edit(cutAt(length))
+      .verify().verdict;
+  expect([1104, 1103].map(verdictAt)).toEqual(["damaged", "torn"]);
+});
+
+test("a segment of another member is rejected even behind corruption", () => {
+  const other = twoSegments().edit(flipped(720));
+  const { bytes } = encodeSegmentStart(
+    1,
+    startState(),
+    { memberId: 8n, clusterId: 6n },
+    EMPTY_HARD_STATE,
+    1032,
+  );
+  other.edit((content) => content.fill(0).set(bytes), other.path(1));
+  expect(other.verify().finding.reason).toBe("the metadata belongs to another member");
 });

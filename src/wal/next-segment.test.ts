@@ -228,3 +228,21 @@ test("without room, a quarter is tried each time, and only the smallest size may
   });
   expect(() => next.take(allocate)).toThrow("broken");
 });
+
+test.each([
+  [[512], true],
+  [[513], false],
+  [[600, 1, 1], false],
+  [[600, 1, 1, 1], true],
+])(
+  "after batches of %j KiB, their average is at most 32 KiB and zeros are written: %p",
+  (batches, isWritten) => {
+    const { next, file } = preparing(2000);
+    let filled = 0;
+    for (const kib of batches) {
+      filled += kib * 1024;
+      next.advance(filled);
+    }
+    expect(file.writeAt.mock.calls.length > 0).toBe(isWritten);
+  },
+);

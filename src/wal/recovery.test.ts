@@ -6,12 +6,18 @@ import { FaultFile } from "../io/testing/fault-file.ts";
 import { membershipEntriesAfter } from "./entries-after.ts";
 import { LogReader } from "./log-reader.ts";
 import { seemsWithoutMembershipChange } from "./membership-look.ts";
-import { listSegments, makeLogDurable, newestSnapshotMark, readEntries } from "./recovery.ts";
+import {
+  listSegments,
+  makeLogDurable,
+  newestSnapshotMark,
+  readEntries,
+  recoverLog,
+} from "./recovery.ts";
 import { RESTART_POINT } from "./restart-point.ts";
 import { segmentFileBytes } from "./segment-list.ts";
 import { segmentName } from "./segment-name.ts";
 import { readSnapshotFiles, saveSnapshotFile } from "./snapshot-file.ts";
-import { DIRECTORY, entryAt, flipped, TestLog, withHeader } from "./testing/test-log.ts";
+import { cutAt, DIRECTORY, entryAt, flipped, TestLog, withHeader } from "./testing/test-log.ts";
 import { WriteAheadLog } from "./write-ahead-log.ts";
 
 const indexes = ({ entries }) => entries.map(({ index }) => index);
@@ -152,7 +158,7 @@ test.each([
   ["a corrupt directory", flipped(460)],
   ["a misplaced batch", withHeader(504, { number: 9 })],
   ["too many records", withHeader(504, { recordCount: 99 })],
-  ["a truncated batch", (bytes) => bytes.subarray(0, 700)],
+  ["a truncated batch", cutAt(700)],
 ])("the quick look gives up at %s", (_, change) => {
   const { disk } = new TestLog().commit(2).edit(change);
   expect(seemsWithoutMembershipChange(disk, DIRECTORY, 0, 0)).toBe(false);
@@ -216,4 +222,25 @@ test("a segment that begins right after a restart has the hard state and the las
     previous: { index: 3, term: 1 },
     hardState: { term: 9, vote: 5n, commit: 3 },
   });
+});
+
+test("a start opens no segment before the first entry that it wants", () => {
+  const world = new TestLog({ segmentBytes: 1032 }).commit(10);
+  const open = spyOn(world.disk, "open");
+  recoverLog(world.disk, DIRECTORY, 9, 3);
+  expect(open.mock.calls.flat()).not.toContain(world.path(0));
+});
+
+test("the quick look finds a change between entries of other sizes", () => {
+  const world = new TestLog().commit(10);
+  world.write([entryAt(11, 1, 21), entryAt(12, 1, 3, ENTRY_MEMBERSHIP), entryAt(13)]);
+  expect(
+    [10, 11, 12].map((from) => seemsWithoutMembershipChange(world.disk, DIRECTORY, from, 13)),
+  ).toEqual([false, false, true]);
+});
+
+test("the quick look passes the idle marks of older segments", () => {
+  const world = new TestLog({ segmentBytes: 1032 }).commit(3);
+  world.log.markSynced();
+  expect(seemsWithoutMembershipChange(world.commit(1).disk, DIRECTORY, 0, 4)).toBe(true);
 });

@@ -166,3 +166,18 @@ test("above its memory limit, a replay keeps only the terms of committed entries
   expect(after(entry(7, 5))).toBe("entry 7 replaces a committed entry");
   expect(after(received(20, 6))).toEqual(["20:6", "", ""]);
 });
+
+test("a replay notices if entries are missing from its list", () => {
+  const replay = new Replay(0);
+  feed(replay, [start(), entry(1), entry(2), entry(3)]);
+  replay.entries.length = 1;
+  expect(feed(replay, [entry(4)])).toBe("entries 2 to 3 are missing");
+});
+
+test("an entry may have any kind that fits into one byte of CBOR", () => {
+  const replay = new Replay(0);
+  expect([
+    feed(replay, [start(), record(KIND_ENTRY, 1, 1, "821740")]),
+    replay.entries[0].kind,
+  ]).toEqual([null, 23]);
+});

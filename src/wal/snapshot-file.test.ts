@@ -1,8 +1,9 @@
-import { expect, mock, test } from "bun:test";
+import { expect, mock, spyOn, test } from "bun:test";
 import { encodeCbor } from "../base/cbor.ts";
 import { crc32c } from "../base/crc32c.ts";
 import type { DiskError } from "../io/index.ts";
 import { FaultDisk, PowerCut } from "../io/testing/fault-disk.ts";
+import { FaultFile } from "../io/testing/fault-file.ts";
 import { watchOpenFiles } from "../io/testing/open-files.ts";
 import {
   newestSnapshotFile,
@@ -171,4 +172,14 @@ test("saving closes its file and reports the encoding, and a purge always keeps 
     [[]],
     [],
   ]);
+});
+
+test("a file is written under a temporary name, and one that shrinks while it is read is not used", () => {
+  const disk = newDisk();
+  disk.syncMode = "step";
+  saveSnapshotFile(disk, DIRECTORY, snapshot(4, 1), () => {});
+  expect(disk.list(DIRECTORY)).toEqual(["0000000000000001-0000000000000004.snap.tmp"]);
+  while (disk.step());
+  using _sizes = spyOn(FaultFile.prototype, "sizeBytes").mockReturnValue(999);
+  expect(readSnapshotFiles(disk, DIRECTORY)[0].content).toBe("truncated while being read");
 });

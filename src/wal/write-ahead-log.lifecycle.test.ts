@@ -1,15 +1,18 @@
 // Tests failures and stops at every step, and what the log reports about itself.
 import { expect, mock, test } from "bun:test";
+import { runSteps } from "../base/budget.ts";
 import { OWN_RELEASE } from "../base/releases.ts";
 import { DiskError } from "../io/index.ts";
 import { SimClock } from "../io/testing/sim-clock.ts";
-import { entryAt, TestLog } from "./testing/test-log.ts";
+import { LogReader } from "./log-reader.ts";
+import { segmentName } from "./segment-name.ts";
+import { DIRECTORY, entryAt, TestLog } from "./testing/test-log.ts";
 import { WriteAheadLog } from "./write-ahead-log.ts";
 
 test.each(["immediate", "step"])(
   "whichever operation fails with %s syncs, nothing acknowledged is lost",
   (syncMode) => {
-    for (let failAt = 0, count = 1; count > failAt; failAt++) {
+    for (let failAt = 0, count = 0; count >= failAt; failAt++) {
       const clock = new SimClock();
       const unprepared = mock();
       const world = new TestLog({ segmentBytes: 1032, clock, observer: { unprepared } });
@@ -230,4 +233,100 @@ test("a log stays in its segment if the disk has no room for another one", () =>
   world.disk.capacityBytes = 4096;
   world.log.leaveSegment(world.path(), () => expect.unreachable());
   expect([world.commit(1).failures, world.log.syncedIndex()]).toEqual([[], 1]);
+});
+
+test("each quiet second ends with a mark, which does not count as a clean stop", () => {
+  const clock = new SimClock();
+  const world = new TestLog({ clock });
+  for (const markCount of [1, 2]) {
+    world.commit(1);
+    clock.advance(1000);
+    expect([world.log.statistics().markCount, world.verify().closedInGoodOrder]).toEqual([
+      markCount,
+      false,
+    ]);
+  }
+});
+
+test("a batch leaves room for a mark, and only one that needs more than its segment allocates space", () => {
+  const after = (count, bytes) => {
+    const world = new TestLog({ segmentBytes: 1032 }).commit(count);
+    world.log.allocate = mock();
+    world.commit(1, bytes);
+    return [world.log.statistics().cutCount, world.log.allocate.mock.lastCall?.[1]];
+  };
+  expect([after(0, 435), after(0, 436), after(2, 5), after(2, 6)]).toEqual([
+    [0, undefined],
+    [0, 1040],
+    [0, undefined],
+    [1, 1032],
+  ]);
+});
+
+test("a new segment begins with the term of a received snapshot and the latest written hard state", () => {
+  const world = new TestLog({ segmentBytes: 1032 });
+  world.log.replaceBySnapshot(50, 7);
+  world
+    .write([], 50)
+    .write([entryAt(51, 7, 500)])
+    .log.releaseBefore(51);
+  expect(world.verify()).toMatchObject({
+    segments: [segmentName(1, 51).file],
+    previous: { index: 50, term: 7 },
+    hardState: { commit: 50 },
+  });
+});
+
+test("a batch takes one write and one sync, and the next segment is prepared under constant load too", () => {
+  const world = new TestLog();
+  const { disk } = world;
+  const operations = [];
+  disk.open(`${DIRECTORY}/next.tmp`, { create: true }).close();
+  disk.syncMode = "step";
+  disk.refuse = (operation, path) => {
+    operations.push(path.endsWith(".tmp") ? `(${operation})` : operation);
+    return null;
+  };
+  world.commit(2).disk.step();
+  expect(operations.join(" ")).toBe("write sync write sync (remove) (open) (write) (sync)");
+});
+
+test("a cut to the smallest segment leaves no file open", () => {
+  const world = new TestLog().commit(1, 5000);
+  world.log.cutToSmallest(() => world.log.close());
+  expect([world.log.latestSegmentBytes, world.openFiles()]).toEqual([4096, []]);
+});
+
+test("the first of two failures is the only one that is reported, and none is after a stop", () => {
+  for (const isClosed of [false, true]) {
+    const world = new TestLog({ segmentBytes: 1032 });
+    const { disk, log } = world;
+    disk.syncMode = "step";
+    disk.inject({ operation: "sync", pathIncludes: ".tmp", effect: { kind: "fail", code: "EIO" } });
+    world.commit(1).disk.step();
+    if (!isClosed) disk.inject({ operation: "write", effect: { kind: "fail", code: "ENOSPC" } });
+    world.commit(1, 500);
+    if (isClosed) log.close();
+    while (disk.step());
+    expect(world.failures).toEqual(isClosed ? [] : ["ENOSPC"]);
+  }
+});
+
+test("a programming error is never taken for a failure of the disk", () => {
+  const world = new TestLog({ segmentBytes: 1032 }).commit(4);
+  const { disk, log } = world;
+  for (const use of [
+    () => world.verify(),
+    () => world.recover(3, 0),
+    () => runSteps(log.scrub()),
+    () => runSteps(new LogReader(disk, DIRECTORY, 0).read(1)),
+    () => world.commit(1),
+  ]) {
+    disk.refuse = (operation) => {
+      if (operation === "list") return null;
+      disk.refuse = () => null;
+      throw new TypeError("a bug");
+    };
+    expect(use).toThrow("a bug");
+  }
 });

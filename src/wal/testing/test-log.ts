@@ -84,3 +84,6 @@ export const withHeader = (offset, fields) => (bytes) => {
     previous: { ...header.previous, ...fields.previous },
   });
 };
+
+/** Returns a change for `TestLog.edit` that truncates the file. */
+export const cutAt = (length) => (bytes) => bytes.subarray(0, length);
