@@ -26,8 +26,17 @@ export const EMBEDDING_VARIABLE = "CAIRN_EMBEDDING";
  */
 export const PROGRAM_VARIABLE = "CAIRN_PROGRAM";
 
-/** Environment variable that is set if the program has outlived an earlier member, and may still hold leases. */
+/**
+ * Environment variable that is set if the program has outlived an earlier member of the store, and may still hold
+ * leases. Such a member never creates a data directory.
+ */
 export const RESTART_VARIABLE = "CAIRN_RESTART";
+
+/** Environment variable with the history in milliseconds that the program will set once the member is ready. */
+export const HISTORY_VARIABLE = "CAIRN_HISTORY_MS";
+
+/** Part of the error that calls get while an opened directory is missing. */
+export const STORE_MISSING = "was removed or moved while it was open";
 
 /** In --cors of an embedded member, this origin stands for every page that is served from the same machine. */
 export const LOCAL_ORIGIN = "http://localhost";

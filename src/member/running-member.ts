@@ -70,6 +70,8 @@ export interface MemberHost {
   readonly embedding?: Embedding | undefined;
   /** Whether the program has outlived an earlier member. */
   readonly isRestart?: boolean;
+  /** See `MemberOptions`. */
+  readonly pendingHistoryMs?: number;
   /** Is told of the lock of the data directory and of the writes to it. Absent for a member in memory. */
   readonly directory?: (WriteObserver & MemberOptions["lockObserver"]) | undefined;
   /** Program and first arguments that run `cairn`, for work beside the member. Absent if there is none. */

@@ -65,6 +65,7 @@ export async function prepareStart(
     onDiskFailure: host.fail,
     embedding: host.embedding,
     awaitsWatchers,
+    pendingHistoryMs: host.pendingHistoryMs,
   };
   const options = managed?.manage(guarded) ?? guarded;
   // A follower's log is etcd's, and its flags do not name the cluster that it will become.

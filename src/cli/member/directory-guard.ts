@@ -1,4 +1,6 @@
 /** Ends the process of a member before it changes a data directory that another program has taken or changed. */
+import { existsSync } from "node:fs";
+import { RESTART_VARIABLE } from "../../base/embedding.ts";
 import { memberPaths, OWNER_FILE } from "../../base/member-paths.ts";
 import { BunClock, OwnerRecord, type WriteObserver } from "../../io/bun/index.ts";
 import type { RootLogger } from "../../io/bun/log/index.ts";
@@ -15,6 +17,8 @@ export class DirectoryGuard implements WriteObserver {
   readonly owner: OwnerRecord;
   readonly #files: EssentialFiles;
   readonly #observer: WriteObserver | undefined;
+  /** Whether the member must continue an existing store, and has not opened it yet. */
+  #isRestarting: boolean;
 
   /** `observer` is also told of each write. */
   constructor(config: Config, log: RootLogger, observer?: WriteObserver) {
@@ -44,6 +48,11 @@ export class DirectoryGuard implements WriteObserver {
         path,
       }),
     );
+    this.#isRestarting = process.env[RESTART_VARIABLE] !== undefined && !config["in-memory"];
+    if (this.#isRestarting) {
+      this.#files.watchForRemoval();
+      if (![databasePath, walDirectory].every(existsSync)) process.exit(EXIT_OK);
+    }
     poll(clock, CHECK_MS, () => this.#files.checkInBackground());
     process.on("exit", () => this.owner.release());
   }
@@ -59,6 +68,8 @@ export class DirectoryGuard implements WriteObserver {
 
   /** Called when a member has opened its files. */
   onOpened(): void {
+    this.#exitIfRemovedDuringRestart();
+    this.#isRestarting = false;
     this.owner.renew();
     this.#files.accept();
   }
@@ -73,10 +84,16 @@ export class DirectoryGuard implements WriteObserver {
   }
 
   beforeNameChange(path: string): void {
+    this.#exitIfRemovedDuringRestart();
     this.#files.beforeNameChange(path);
   }
 
   afterNameChange(path: string): void {
     this.#files.afterNameChange(path);
+  }
+
+  /** The program then looks at the directory again, and either reports it as missing or starts another member. */
+  #exitIfRemovedDuringRestart(): void {
+    if (this.#isRestarting && this.#files.isAnyRemoved()) process.exit(EXIT_OK);
   }
 }

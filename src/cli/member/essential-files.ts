@@ -11,6 +11,7 @@ export class EssentialFiles {
   readonly #identities: Map<string, string | null>;
   readonly #onReplaced: (path: string) => never;
   #isWatching = false;
+  #isLocked = false;
 
   constructor(paths: readonly string[], onReplaced: (path: string) => never) {
     this.#identities = new Map(paths.map((path) => [resolve(path), null]));
@@ -19,8 +20,18 @@ export class EssentialFiles {
 
   /** Accepts the files as they are now, and watches them from then on. The member must hold the lock. */
   accept(): void {
+    this.#isLocked = true;
+    this.watchForRemoval();
+  }
+
+  /** Watches the files before the member has the lock, whose previous holder may still replace them. */
+  watchForRemoval(): void {
     this.#isWatching = true;
     for (const path of this.#identities.keys()) this.#identities.set(path, identityAt(path));
+  }
+
+  isAnyRemoved(): boolean {
+    return this.#identities.keys().some((path) => !this.#verify(path));
   }
 
   /** Throws DiskError if a file is gone, so that nothing is created in a store that is being removed. */
@@ -55,7 +66,7 @@ export class EssentialFiles {
     const known = this.#identities.get(path);
     if (known === null) return true;
     const found = identityAt(path);
-    if (found !== null && found !== known) this.#onReplaced(path);
+    if (this.#isLocked && found !== null && found !== known) this.#onReplaced(path);
     return found !== null;
   }
 }

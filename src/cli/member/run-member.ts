@@ -3,7 +3,12 @@
  * on signals, and tells systemd when it is ready.
  */
 import { availableParallelism } from "node:os";
-import { EMBEDDING_VARIABLE, type Embedding, RESTART_VARIABLE } from "../../base/embedding.ts";
+import {
+  EMBEDDING_VARIABLE,
+  type Embedding,
+  HISTORY_VARIABLE,
+  RESTART_VARIABLE,
+} from "../../base/embedding.ts";
 import { NewerFormat } from "../../base/newer-format.ts";
 import { discardCompiledCode, type OwnerRecord, type WriteObserver } from "../../io/bun/index.ts";
 import type { RootLogger } from "../../io/bun/log/index.ts";
@@ -78,6 +83,7 @@ export async function runMember(
     sockets: handedSockets(process.env, process.pid),
     embedding: process.env[EMBEDDING_VARIABLE] as Embedding | undefined,
     isRestart: process.env[RESTART_VARIABLE] !== undefined,
+    pendingHistoryMs: Number(process.env[HISTORY_VARIABLE] ?? 0),
     directory: config["in-memory"] ? undefined : guard,
     program: ownProgram(),
     stopped: () => process.exit(EXIT_OK),

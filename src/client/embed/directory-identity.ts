@@ -10,13 +10,13 @@ import {
   statSync,
 } from "node:fs";
 import { dirname } from "node:path";
+import { STORE_MISSING } from "../../base/embedding.ts";
 import { memberPaths } from "../../base/member-paths.ts";
 import { continuesRun, parseRuns, RUNS_FILE, type StoreRun } from "../../base/member-runs.ts";
 import { MemberError } from "./member-error.ts";
 
-/** Creates the directory if it is missing, and returns its identity. `directory` is a real path. */
-export function ensureDirectory(directory: string): string {
-  createDurably(directory);
+/** `directory` is a real path. */
+export function identityOf(directory: string): string {
   const found = statSync(directory, { bigint: true });
   if (!found.isDirectory()) throw new MemberError("it is not a directory");
   return `${found.dev}:${found.ino}:${directory}`;
@@ -54,12 +54,11 @@ export function checkStoreExists(directory: string): void {
   if (existsSync(databasePath) && logFiles.some((name) => /^(?:lock$|restored\.)/.test(name)))
     return;
   throw new MemberError(
-    `${directory} was removed or moved while it was open. ` +
-      "Put it back, or call open() again to create an empty store",
+    `${directory} ${STORE_MISSING}. Put it back, or call open() again to create an empty store`,
   );
 }
 
-function createDurably(directory: string): void {
+export function createDurably(directory: string): void {
   if (existsSync(directory)) return;
   createDurably(dirname(directory));
   try {

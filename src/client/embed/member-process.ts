@@ -4,6 +4,7 @@ import type { Socket } from "node:net";
 import {
   EMBEDDING_VARIABLE,
   type Embedding,
+  HISTORY_VARIABLE,
   PROGRAM_VARIABLE,
   RESTART_VARIABLE,
 } from "../../base/embedding.ts";
@@ -17,6 +18,8 @@ export interface ProcessOptions {
   readonly embedding?: Embedding;
   /** See `RESTART_VARIABLE`. */
   readonly isRestart?: boolean;
+  /** See `HISTORY_VARIABLE`. */
+  readonly historyMs?: number;
   /** Is told of the process while it runs. */
   readonly keeper?: { add(pid: number): void; remove(pid?: number): void };
 }
@@ -26,7 +29,7 @@ export class MemberProcess extends MemberRun {
 
   constructor(
     options: RunOptions,
-    { embedding = "started", isRestart, keeper }: ProcessOptions = {},
+    { embedding = "started", isRestart, historyMs, keeper }: ProcessOptions = {},
   ) {
     super(options);
     const isShared = embedding === "shared";
@@ -34,6 +37,7 @@ export class MemberProcess extends MemberRun {
     env[EMBEDDING_VARIABLE] = embedding;
     env[PROGRAM_VARIABLE] = String(process.pid);
     if (isRestart) env[RESTART_VARIABLE] = "1";
+    if (Number.isFinite(historyMs)) env[HISTORY_VARIABLE] = String(historyMs);
     const path = executablePath();
     const child = spawn(path, ["server", ...argumentsOf(options.flags)], {
       argv0: "cairn", // in a release archive, the file has the name of another program

@@ -106,7 +106,10 @@ export function checkSettings(given: MemberSettings | undefined): MemberSettings
   if ((archive ?? dataDir) !== undefined && flags["config-file"]) {
     throw new TypeError('the flag config-file would replace the settings "archive" and "dataDir"');
   }
-  if ("archive" in Object(given) && (archive ?? flags.archive ?? dataDir) === undefined) {
+  if (
+    "archive" in Object(given) &&
+    (archive ?? flags.archive ?? dataDir ?? flags["data-dir"]) === undefined
+  ) {
     warnOnce('"archive" is not set, so all data is lost when the member exits');
   }
   return settings;
@@ -121,8 +124,9 @@ export function runOptionsOf(settings: MemberSettings, url: string): RunOptions 
 }
 
 function flagsOf({ archive, dataDir, flags }: MemberSettings, url: string): Record<string, string> {
+  const directory = dataDir ?? (flags?.["data-dir"] || undefined);
   const all = {
-    ...(dataDir === undefined ? { "in-memory": "true" } : { "data-dir": String(dataDir) }),
+    ...(directory === undefined ? { "in-memory": "true" } : { "data-dir": String(directory) }),
     ...(archive !== undefined && { archive: String(archive), "archive-sync": "true" }),
     name: "embedded",
     "listen-client-urls": url,

@@ -1,4 +1,5 @@
 /** One location that this process has opened: its member, which is started on demand, and its clients. */
+import { STORE_MISSING } from "../../base/embedding.ts";
 import type { EmbeddedLink } from "../index.ts";
 import type { ConnectOptions, Kv } from "../public/index.ts";
 import { keepAliveDuring } from "./clock.ts";
@@ -21,14 +22,12 @@ export interface StoreMember extends Pick<EmbeddedLink, "awaitsReturn"> {
   hasSameStore?(seenRevision: number): boolean;
   /** If the member's files are no longer those at its location, gives the member up, which aborts `signal`. */
   verify?(): void;
-  /** Throws if the data is gone, so that a restart would continue with an empty store. */
-  checkRestart?(): void;
   /** Stops the member, unless other programs use it. */
   release(): Promise<void>;
 }
 
 export interface StartRequest {
-  /** Whether the clients may still hold leases and watches of an earlier member. */
+  /** Whether the clients may still hold leases and watches of an earlier member. A restart creates no store. */
   readonly isRestart: boolean;
   /** The history that this program wants. */
   readonly historyMs: number;
@@ -55,7 +54,6 @@ export class OpenStore {
   readonly #link: EmbeddedLink = {
     locate: async () => {
       this.#member?.verify?.();
-      if (this.#member?.signal.aborted && this.#starting === null) this.#member.checkRestart?.();
       return (await keepAliveDuring(this.#runningMember())).url;
     },
     awaitsReturn: (waitedMs, timeoutMs) => this.#member?.awaitsReturn(waitedMs, timeoutMs) ?? true,
@@ -77,7 +75,7 @@ export class OpenStore {
     let kv: Kv;
     try {
       this.#member?.verify?.();
-      if (this.#member?.signal.aborted !== false) await limits.wait(this.#runningMember());
+      if (this.#member?.signal.aborted !== false) await limits.wait(this.#runningOrNewMember());
       limits.throwIfAborted();
       const idempotencyKeys = this.#parts.isDurable;
       kv = connectStore(
@@ -111,23 +109,34 @@ export class OpenStore {
     if (this.#openCount > 0) this.#member?.others?.announce(this.#history.wantedMs);
   }
 
-  async #runningMember(): Promise<StoreMember> {
+  /** Only `open` may create a store in the place of one that is gone. */
+  async #runningOrNewMember(): Promise<StoreMember> {
+    try {
+      return await this.#runningMember();
+    } catch (error) {
+      const isMissing = (error as Error).message.includes(STORE_MISSING);
+      if (!isMissing || this.#openCount === 0) throw error;
+      return this.#runningMember(false);
+    }
+  }
+
+  async #runningMember(isRestart = this.#member !== null): Promise<StoreMember> {
     if (this.#member !== null) {
       const { aborted, reason } = this.#member.signal;
       if (!aborted) return this.#member;
       // Another member would start empty, or take the archive away from its successor.
       if (!this.#parts.isDurable || reason.code === "REPLACED") throw reason;
     }
-    this.#starting ??= this.#start();
+    this.#starting ??= this.#start(isRestart);
     return this.#starting;
   }
 
-  async #start(): Promise<StoreMember> {
+  async #start(isRestart: boolean): Promise<StoreMember> {
     try {
       await this.#released;
       const previous = this.#member;
       const historyMs = this.#history.wantedMs;
-      this.#member = await this.#parts.start({ isRestart: previous !== null, historyMs });
+      this.#member = await this.#parts.start({ isRestart, historyMs });
       this.#member.others?.announce(this.#history.wantedMs);
       if (previous?.hasSameStore?.(this.#seenRevision()) === false) this.#generation++;
       return this.#member;

@@ -75,16 +75,12 @@ async function startMemberFor(
   { kind, text }: ParsedLocation,
   request: StartRequest,
 ): Promise<StoreMember> {
-  const { isRestart } = request;
   if (kind !== "directory") {
-    return startPrivateMember(kind === "bucket" ? { archive: text } : {}, isRestart);
+    return startPrivateMember(kind === "bucket" ? { archive: text } : {}, request);
   }
   const shared = process.platform === "win32" ? null : await attachSharedMember(text, request);
   if (shared !== null) return shared;
-  const member = await startPrivateMember({ dataDir: text }, isRestart);
-  return {
-    ...member,
-    hasSameStore: rememberStore(text),
-    checkRestart: () => checkStoreExists(text),
-  };
+  if (request.isRestart) checkStoreExists(text);
+  const member = await startPrivateMember({ dataDir: text }, request);
+  return { ...member, hasSameStore: rememberStore(text) };
 }

@@ -2,17 +2,18 @@
 import { onFreePorts } from "./free-ports.ts";
 import { MemberProcess } from "./member-process.ts";
 import { type MemberSettings, runOptionsOf } from "./member-settings.ts";
-import type { StoreMember } from "./open-store.ts";
+import type { StartRequest, StoreMember } from "./open-store.ts";
 
 export function startPrivateMember(
   settings: MemberSettings,
-  isRestart: boolean,
+  { isRestart, historyMs }: StartRequest,
 ): Promise<StoreMember> {
   return onFreePorts(1, async ([port]) => {
     const url = `http://127.0.0.1:${port}`;
     const member = new MemberProcess(runOptionsOf(settings, url), {
       embedding: "opened",
       isRestart,
+      historyMs,
     });
     member.unref();
     await member.ready;

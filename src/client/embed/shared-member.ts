@@ -7,7 +7,12 @@ import { CAIRN_VERSION } from "../../base/version.ts";
 import { pause } from "../../io/index.ts";
 import { warnOnce } from "../index.ts";
 import { clock } from "./clock.ts";
-import { checkStoreExists, ensureDirectory, rememberStore } from "./directory-identity.ts";
+import {
+  checkStoreExists,
+  createDurably,
+  identityOf,
+  rememberStore,
+} from "./directory-identity.ts";
 import { installedVersion } from "./executable-path.ts";
 import { MemberError } from "./member-error.ts";
 import { readLines, warningPrinter } from "./member-log.ts";
@@ -25,8 +30,9 @@ const SLOW_START_MS = 10_000;
 /** `directory` is a real path. Resolves with null if there is no place for a socket. */
 export async function attachSharedMember(
   directory: string,
-  { isRestart, historyMs }: StartRequest,
+  request: StartRequest,
 ): Promise<StoreMember | null> {
+  const { isRestart, historyMs } = request;
   const slow = clock.setTimer(SLOW_START_MS, () =>
     warnOnce(`still waiting for the member of ${directory}, which is starting or is suspended`),
   );
@@ -34,7 +40,9 @@ export async function attachSharedMember(
   try {
     let lastOutcome = "";
     for (let starts = 0; starts < STARTS_MAX; starts++) {
-      const paths = socketPathsOf(directory, ensureDirectory(directory));
+      if (isRestart) checkStoreExists(directory);
+      else createDurably(directory);
+      const paths = socketPathsOf(directory, identityOf(directory));
       for (const path of paths.filter(hasSocket)) {
         const member = await attach(directory, path, historyMs);
         if (member !== null) return member;
@@ -43,10 +51,11 @@ export async function attachSharedMember(
       const path = prepareSocket(paths);
       if (path === null) return null;
       if (starts > 0) await pause(clock, starts * PAUSE_MS);
-      lastOutcome = await start(directory, path, isRestart);
+      lastOutcome = await start(directory, path, request);
     }
     throw new MemberError(`no member stayed up after ${STARTS_MAX} starts: ${lastOutcome}`);
   } catch (error) {
+    if (isRestart) checkStoreExists(directory);
     throw new MemberError(`cannot open ${directory}: ${(error as Error).message}`);
   } finally {
     slow.cancel();
@@ -54,7 +63,7 @@ export async function attachSharedMember(
 }
 
 /** Returns a description of the outcome. Throws if another attempt would fail too. */
-async function start(directory: string, path: string, isRestart: boolean): Promise<string> {
+async function start(directory: string, path: string, request: StartRequest): Promise<string> {
   const installed = installedVersion();
   if (installed !== CAIRN_VERSION) {
     throw new MemberError(
@@ -64,7 +73,7 @@ async function start(directory: string, path: string, isRestart: boolean): Promi
   }
   // The warnings arrive through the control socket.
   const options = runOptionsOf({ dataDir: directory, onLog: () => {} }, `unix://${path}`);
-  const member = new MemberProcess(options, { embedding: "shared", isRestart });
+  const member = new MemberProcess(options, { ...request, embedding: "shared" });
   member.unref();
   try {
     await member.ready;
@@ -138,7 +147,6 @@ function attachedMember(directory: string, path: string, socket: Socket): StoreM
       onExit();
       socket.destroy();
     },
-    checkRestart: () => checkStoreExists(directory),
     release() {
       isReleased = true;
       socket.write(`${CONTROL_LINES.close}\n`);

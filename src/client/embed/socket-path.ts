@@ -25,7 +25,7 @@ export function isWritable(path: string): boolean {
 }
 
 /**
- * Returns the places where the member may listen, the best one first. `identity` comes from `ensureDirectory`.
+ * Returns the places where the member may listen, the best one first. `identity` comes from `identityOf`.
  * TMPDIR is only a fallback, because a service and a shell often differ in it.
  */
 export function socketPathsOf(

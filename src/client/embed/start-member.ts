@@ -1,9 +1,10 @@
 import type { EmbeddedLink } from "../index.ts";
 import type { ConnectOptions, Kv } from "../public/index.ts";
+import { clientUrlsOf } from "./client-urls.ts";
 import { connectStore } from "./connect-store.ts";
 import { onFreePorts } from "./free-ports.ts";
 import { MemberProcess } from "./member-process.ts";
-import { checkSettings, type MemberSettings, runOptionsOf } from "./member-settings.ts";
+import { checkSettings, type MemberSettings, runOptionsOf, textsOf } from "./member-settings.ts";
 import { MemberThread, threadCode } from "./member-thread.ts";
 
 /** A running member. Like any server, it keeps the program alive until it is stopped. */
@@ -31,21 +32,19 @@ export interface LocalMember extends AsyncDisposable {
 export async function startMember(given?: MemberSettings): Promise<LocalMember> {
   const settings = checkSettings(given);
   const { port } = settings;
-  return port === undefined
-    ? onFreePorts(1, ([free]) => start(settings, free!))
-    : start(settings, port);
+  return port ? start(settings, port) : onFreePorts(1, ([free]) => start(settings, free!));
 }
 
 /** Returns whether clients or peers may find the member again after a restart. Without peers, it is the only voter. */
 function hasFixedAddress({ port, flags = {} }: MemberSettings): boolean {
-  return (
-    port !== undefined || Object.keys(flags).some((name) => /^(?:listen-|config-file$)/.test(name))
-  );
+  return Boolean(port) || Object.keys(flags).some((name) => /^(?:listen-|config-file$)/.test(name));
 }
 
 async function start(settings: MemberSettings, port: number): Promise<LocalMember> {
-  const url = `http://127.0.0.1:${port}`;
-  const options = runOptionsOf(settings, url);
+  const flags = textsOf(settings.flags);
+  const { listened, url } = clientUrlsOf(flags["listen-client-urls"], port);
+  flags["listen-client-urls"] = listened;
+  const options = runOptionsOf({ ...settings, flags }, url);
   // A thread ends with the program, and would have no time to finish its archive. One that fails would keep its
   // data directory locked for as long as the program runs.
   const { archive, "in-memory": inMemory } = options.flags;
@@ -57,7 +56,7 @@ async function start(settings: MemberSettings, port: number): Promise<LocalMembe
   const embedded: EmbeddedLink = {
     async locate() {
       // On a fixed port, the program may start another member for the same clients.
-      if (settings.port === undefined) member.signal.throwIfAborted();
+      if (!settings.port) member.signal.throwIfAborted();
       return url;
     },
     awaitsReturn: (waitedMs, timeoutMs) => member.awaitsReturn(waitedMs, timeoutMs),

@@ -99,6 +99,28 @@ memberTest("a transaction that is slower than the history fails", async (kv, { c
   expect(await run(10, 100, { tries: 2 })).toMatch(/^CONFLICT: .*compactions of the history/);
 });
 
+test.each([
+  [3_600_000, [false, true]],
+  [2000, [true, true]],
+])(
+  "a start keeps the %d ms that its program is about to set, for a minute",
+  (pendingHistoryMs, expected) => {
+    const retention = { mode: "periodic", periodMs: 1000 };
+    const world = new MemberWorld({ retention, pendingHistoryMs }).start();
+    for (let at = 0; at < 3; at++) world.put("a");
+    world.run();
+    world.stop();
+    world.clock.advance(10_000);
+    world.start();
+    const isCompactedAfter = (ms) => {
+      world.run(ms);
+      return world.member.state.store.compactRevision() === 4;
+    };
+    expect([isCompactedAfter(5000), isCompactedAfter(60_000)]).toEqual(expected);
+    world.stop();
+  },
+);
+
 test("a restarted member keeps a short history until its watchers can have reconnected", () => {
   const retention = { mode: "periodic", periodMs: 1000 };
   const world = new MemberWorld({ retention, awaitsWatchers: true }).start();

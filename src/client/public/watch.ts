@@ -8,6 +8,7 @@ import {
   type ResponseHeader,
 } from "../../api/index.ts";
 import { type KeyRange, latin1Bytes, latin1Text } from "../../base/bytes.ts";
+import { STORE_MISSING } from "../../base/embedding.ts";
 import { pause } from "../../io/index.ts";
 import { CompactedHistoryError, realTimeOf } from "../caller.ts";
 import { watchOnce } from "../line.ts";
@@ -214,6 +215,8 @@ async function* follow(
   let wasUnavailable = false;
   /** Revision that the client had seen before the call, while the watch first goes back to it. */
   let earlier = -1;
+  /** Time until which the watch waits for an opened directory that is missing, as between two renames. */
+  let missingUntilMs: number | undefined;
   watching: for (;;) {
     const create = { ...range, start_revision: next, prev_kv: withBefore, progress_notify: true };
     try {
@@ -233,6 +236,7 @@ async function* follow(
           if (next > 0) continue watching;
         }
         backoff.reset();
+        missingUntilMs = undefined;
         seen.clusterId ||= response.header?.cluster_id ?? 0n;
         seen.revision = Math.max(seen.revision, response.header?.revision ?? 0);
         if (observed)
@@ -249,7 +253,11 @@ async function* follow(
       }
       if (seen.revision > 0) earlier = -1;
       wasUnavailable ||= error instanceof EtcdError && error.code === GrpcCode.Unavailable;
-      await prepareRetry(scope.etcd, error, options);
+      if (error instanceof EtcdError && error.message.includes(STORE_MISSING)) {
+        const nowMs = scope.etcd.clock.monotonicMs();
+        missingUntilMs ??= nowMs + scope.timeoutMs;
+        if (nowMs >= missingUntilMs) throw error;
+      } else await prepareRetry(scope.etcd, error, options);
     }
     await pause(scope.etcd.clock, backoff.nextMs(RETRY_DELAY_MS_MAX), signal);
   }

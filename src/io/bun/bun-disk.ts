@@ -167,7 +167,9 @@ export class BunDisk implements Disk {
   }
 
   exchange(one: string, other: string): boolean {
-    return libc()?.exchange(one, other) ?? false;
+    if (!libc()?.exchange(one, other)) return false;
+    for (const path of [one, other]) this.#afterNameChange(path);
+    return true;
   }
 
   remove(path: string): void {

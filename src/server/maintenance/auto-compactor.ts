@@ -31,6 +31,7 @@ export interface AutoCompactorParts {
   readonly logger: Logger;
   /** See `MemberOptions`. */
   readonly awaitsWatchers?: boolean | undefined;
+  readonly pendingHistoryMs?: number | undefined;
 }
 
 const HOUR_MS = 3_600_000;
@@ -41,6 +42,8 @@ const FIRST_CHECK_MS = 100;
 /** While watchers reconnect after a restart, at least RESTART_HISTORY_MS of history is kept. */
 const RECONNECT_MS = 5000;
 const RESTART_HISTORY_MS = 60_000;
+/** Maximum time for which a pending history is kept, because the program may fail to set it. */
+const PENDING_MS_MAX = 60_000;
 
 export class AutoCompactor {
   readonly #parts: AutoCompactorParts;
@@ -54,6 +57,7 @@ export class AutoCompactor {
   #compactedRevision = 0;
   #sinceMs: number;
   #reconnectedMs = Number.NEGATIVE_INFINITY;
+  #pendingUntilMs = Number.NEGATIVE_INFINITY;
 
   constructor(parts: AutoCompactorParts, retention: Retention) {
     this.#parts = parts;
@@ -62,8 +66,13 @@ export class AutoCompactor {
   }
 
   start(): void {
-    if (!this.#isStarted && this.#parts.awaitsWatchers) {
-      this.#reconnectedMs = this.#parts.clock.monotonicMs() + RECONNECT_MS;
+    const { clock, awaitsWatchers, pendingHistoryMs = 0 } = this.#parts;
+    if (!this.#isStarted) {
+      if (awaitsWatchers) this.#reconnectedMs = clock.monotonicMs() + RECONNECT_MS;
+      if (pendingHistoryMs > 0) this.#pendingUntilMs = clock.monotonicMs() + PENDING_MS_MAX;
+    }
+    if (this.#retention.mode === "periodic" && this.#retention.periodMs >= pendingHistoryMs) {
+      this.#pendingUntilMs = Number.NEGATIVE_INFINITY;
     }
     this.#isStarted = true;
     if (this.#retention.mode === "off") return;
@@ -192,7 +201,11 @@ export class AutoCompactor {
 
   /** Returns whether it proposed a compaction. */
   #compact(revision: number): boolean {
-    const { logger, proposer, node } = this.#parts;
+    const { logger, proposer, node, clock, store, pendingHistoryMs = 0 } = this.#parts;
+    if (clock.monotonicMs() < this.#pendingUntilMs) {
+      revision = Math.min(revision, this.#revisionAgo(pendingHistoryMs));
+      if (revision <= store.compactRevision()) return false;
+    }
     // Followers sample revisions too, so the next leader knows which one is old enough.
     if (!node.isLeader() || revision <= 0 || revision === this.#compactedRevision) return false;
     const fields = { revision, "compact-mode": this.#retention.mode };

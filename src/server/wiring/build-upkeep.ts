@@ -119,6 +119,7 @@ export function buildUpkeep(options: MemberOptions, core: CoreParts, parts: Part
       clusterClock: core.clusterClock,
       logger,
       awaitsWatchers: options.awaitsWatchers && !core.state.storage.isNew,
+      pendingHistoryMs: options.pendingHistoryMs,
     },
     options.retention,
   );

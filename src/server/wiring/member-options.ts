@@ -113,6 +113,8 @@ export interface MemberOptions extends BootstrapOptions, LogTrimmerLimits {
   readonly retention: Retention;
   /** Whether clients of the previous member may be about to resume their watches. */
   readonly awaitsWatchers?: boolean;
+  /** Retention that the program of an embedded member is about to set. The stored one must not compact it first. */
+  readonly pendingHistoryMs?: number | undefined;
   /** Absent if no setting may change while the member runs. */
   readonly settings?: SettingsReader;
   /** Replicates the remaining time of leases (feature LeaseCheckpoint). */

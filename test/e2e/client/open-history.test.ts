@@ -153,6 +153,18 @@ longTest(
   },
 );
 
+longTest("a longer history applies before the stored one compacts", async () => {
+  const store = join(project, "extended");
+  const first = await open(store, { history: "2s" });
+  const { revision } = await first.put("a", "old");
+  await first.put("a", "new");
+  await first.close();
+  const overdueMs = Date.now() + 6000;
+  await until(() => Date.now() > overdueMs);
+  await using kv = await open(store, { history: "1h" });
+  expect(String(await kv.get("a", { at: revision }))).toBe("old");
+});
+
 /** Writes to another key, and waits until the retention has removed everything before that. */
 async function outlastHistory(kv) {
   const { revision } = await kv.put("other", "");

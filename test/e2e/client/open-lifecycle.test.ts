@@ -1,11 +1,20 @@
 // What a program that embeds a member meets in cron jobs, services and containers.
 import { afterAll, beforeAll, describe, expect, spyOn, test } from "bun:test";
 import { getEventListeners } from "node:events";
-import { cpSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
+import {
+  cpSync,
+  existsSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  writeFileSync,
+} from "node:fs";
 import { join } from "node:path";
 import { CAIRN_VERSION } from "../../../src/base/version.ts";
 import { startMember } from "../../../src/client/embed/index.ts";
 import { open } from "../../../src/client/embed/main.ts";
+import { freePort } from "../../support/cluster/ports.ts";
 import { describeLong } from "../../support/long-test.ts";
 import { hasProgram } from "../../support/other-program.ts";
 import { until } from "../../support/until.ts";
@@ -146,6 +155,32 @@ describeOnNode("the life of an embedded member (needs Node)", () => {
     const files = readdirSync(store, { recursive: true });
     await expect(kv.get("a")).rejects.toThrow("removed or moved");
     expect(readdirSync(store, { recursive: true })).toEqual(files);
+  });
+
+  test("a store that is moved during a restart is not created again, and watches wait for it", async () => {
+    const store = join(project, "restarting");
+    await using kv = await open(store, { timeout: "1m" });
+    await using impatient = await open(store, { timeout: "1s" });
+    const { revision: after } = await kv.put("n", "100");
+    process.kill(membersOf(store)[0], "SIGKILL");
+    await untilStopped(store);
+    const change = kv.watch("n", { after }).next();
+    await until(() => membersOf(store).length > 0);
+    renameSync(store, `${store}.away`);
+    await expect(impatient.watch("n", { after }).next()).rejects.toThrow("removed or moved");
+    expect(existsSync(store)).toBe(false);
+    renameSync(`${store}.away`, store);
+    expect(await kv.increment("n")).toBe(101);
+    expect(String((await change).value.entry)).toBe("101");
+  });
+
+  test("startMember follows the flags for its address and its directory", async () => {
+    const flags = { "data-dir": join(project, "flags") };
+    const listening = { ...flags, "listen-client-urls": `http://127.0.0.1:${await freePort()}` };
+    for (const [at, settings] of [{ port: 0, flags }, { flags: listening }].entries()) {
+      await using member = await startMember(settings);
+      expect(await member.connect().increment("runs")).toBe(at + 1);
+    }
   });
 
   test("a lease that a server has renewed in between does not expire early", async () => {
