@@ -2,6 +2,7 @@ export { FENCE_ALARMS } from "./archive/lift-fence.ts";
 export { startProblems } from "./check-start.ts";
 export { readMarkers, setMarker } from "./data/markers.ts";
 export type { FindPeers, PeerSide } from "./network/peer-side.ts";
+export { sendExitNotice } from "./overview/exit-notices.ts";
 export type { MemberHost, RunningMember } from "./running-member.ts";
 export { stopAfterArchiving, UnarchivedWrites } from "./running-member.ts";
 export { warmUpDatabase } from "./runtime/warm-up-database.ts";

@@ -37,52 +37,61 @@ const AFTER_LOSS =
 export function dieOfFaults(
   log: RootLogger,
   isContained: (error: unknown) => boolean = () => false,
+  onFatal: (reason: string) => void = () => {},
 ): (error: unknown) => never {
+  const fatal = (
+    text: string,
+    fields: { readonly error: string } & Record<string, string>,
+  ): void => {
+    log.fatal(text, fields);
+    try {
+      onFatal(`${text} (${fields.error.split("\n", 1)[0]})`);
+    } catch {
+      // The member may be in any state, and nothing must keep the process from exiting.
+    }
+  };
   const die = (error: unknown): never => {
     if (error instanceof DiskError) {
-      log.fatal(
-        "disk operation failed; exiting to avoid acknowledging writes that are not durable",
-        {
-          operation: error.operation,
-          path: error.path,
-          error: error.message,
-        },
-      );
+      fatal("disk operation failed; exiting to avoid acknowledging writes that are not durable", {
+        operation: error.operation,
+        path: error.path,
+        error: error.message,
+      });
     } else if (isDamage(error)) {
       const fields = { error: error.message };
-      log.fatal(DAMAGED_DATA, fields);
+      fatal(DAMAGED_DATA, fields);
     } else if (error instanceof NewerFormat) {
-      log.fatal("this member's data requires a newer version of cairn", { error: error.message });
+      fatal("this member's data requires a newer version of cairn", { error: error.message });
     } else if (error instanceof UnknownEtcdVersion) {
-      log.fatal("cannot determine which etcd version last used this data directory", {
+      fatal("cannot determine which etcd version last used this data directory", {
         error: error.message,
       });
     } else if (error instanceof TakenOver) {
-      log.fatal(
+      fatal(
         "this member was replaced by another instance; exiting to avoid acknowledging further writes",
         {
           error: error.message,
         },
       );
     } else if (error instanceof StartProblem) {
-      log.fatal("failed to restart the member", { error: error.message });
+      fatal("failed to restart the member", { error: error.message });
     } else if (error instanceof UnarchivedWrites) {
-      log.fatal("stopped before all writes were archived", { error: error.message });
+      fatal("stopped before all writes were archived", { error: error.message });
     } else if (error instanceof ForkedHistory) {
       const fields = { error: error.message, "what-to-do": withManualPaths(AFTER_FORK) };
-      log.fatal(
+      fatal(
         "two members have diverging histories; exiting to avoid overwriting either history",
         fields,
       );
     } else if (error instanceof LostLog) {
       const fields = { error: error.message, "what-to-do": withManualPaths(AFTER_LOSS) };
-      log.fatal(
+      fatal(
         "this member has lost log entries that it acknowledged; exiting to avoid further data loss",
         fields,
       );
     } else {
       const text = error instanceof Error ? (error.stack ?? error.message) : String(error);
-      log.fatal("internal error; exiting to avoid serving incorrect data", { error: text });
+      fatal("internal error; exiting to avoid serving incorrect data", { error: text });
     }
     process.exit(EXIT_FAILED);
   };

@@ -19,6 +19,7 @@ import {
   ListenerProblem,
   type MemberHost,
   type RunningMember,
+  sendExitNotice,
   startMember,
   stopAfterArchiving,
   warmUpDatabase,
@@ -79,7 +80,13 @@ export async function runMember(
       loss = error;
       onStop(stopStart);
     },
-    fail: dieOfFaults(log, (error) => running?.contain(error) === true),
+    fail: dieOfFaults(
+      log,
+      (error) => running?.contain(error) === true,
+      (reason) => {
+        if (running?.isRetired === false) sendExitNotice(running.member, reason);
+      },
+    ),
     sockets: handedSockets(process.env, process.pid),
     embedding: process.env[EMBEDDING_VARIABLE] as Embedding | undefined,
     isRestart: process.env[RESTART_VARIABLE] !== undefined,

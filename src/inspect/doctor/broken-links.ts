@@ -41,21 +41,26 @@ export function brokenLinkFindings(links: readonly BrokenLink[]): Finding[] {
       `from ${nameOf(from)} to ${nameOf(to)} ${link.failures} times (${link.failure})`,
   );
   const what = `Within the last minute, the connection broke ${counts.join(", ")}.`;
-  const { from, to } = links[0]!;
+  const { to } = links[0]!;
   if (links.every((each) => each.to.id === to.id && hasRestarted(each))) {
     const restarts = `${nameOf(to)} seems to keep restarting, and last started ${to.report!.uptimeSeconds} s ago.`;
     const remedy =
       "Read the end of its log, and check whether a probe or a lack of memory ends it.";
     return [{ severity, what: `${restarts} ${what}`, remedy }];
   }
-  const common = [from, to].filter(({ id }) =>
-    links.every((each) => each.from.id === id || each.to.id === id),
-  );
-  const place = common.length === 1 ? `of ${nameOf(common[0]!)}` : "between these members";
   const suspects = links.some(({ link }) => link.failure.includes("does not respond"))
     ? "If connections open and then fall silent, large packets may be dropped, so compare the MTU along the path."
     : "A firewall or a proxy may be resetting connections.";
-  return [{ severity, what, remedy: `Check the network ${place}. ${suspects}` }];
+  return [{ severity, what, remedy: `Check the network ${placeOf(links)}. ${suspects}` }];
+}
+
+/** Names the member that all of these links have in common, if there is exactly one. */
+export function placeOf(links: readonly Pick<BrokenLink, "from" | "to">[]): string {
+  const { from, to } = links[0]!;
+  const common = [from, to].filter(({ id }) =>
+    links.every((each) => each.from.id === id || each.to.id === id),
+  );
+  return common.length === 1 ? `of ${nameOf(common[0]!)}` : "between these members";
 }
 
 function hasRestarted({ from, to }: BrokenLink): boolean {

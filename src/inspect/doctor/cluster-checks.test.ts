@@ -158,6 +158,29 @@ const TROUBLES: [string, Partial<ClusterFacts>, [check: string, what: RegExp, re
       [["clocks", /m1 is 600 s behind the other/, /set-ntp/]],
     ],
     [
+      "the network of one member loses packets",
+      {
+        members: [
+          ...[1, 2].map((id) =>
+            linked(id, { segments: { sent: 200, retransmitted: 40 }, roundTripMs: 400 }),
+          ),
+          member(3),
+        ],
+      },
+      [["network", /network of m3 loses packets.* 40 of 200 from m1 to m3/, /ip -s link/]],
+    ],
+    [
+      "a busy link and an idle one retransmit a few segments",
+      {
+        members: [
+          linked(1, { segments: { sent: 9000, retransmitted: 90 } }),
+          linked(2, { segments: { sent: 40, retransmitted: 9 } }),
+          member(3),
+        ],
+      },
+      [],
+    ],
+    [
       "two clocks differ, and no third one decides",
       {
         members: [0, 6e5, undefined].map((clockAheadMs, at) =>
@@ -295,8 +318,8 @@ const TROUBLES: [string, Partial<ClusterFacts>, [check: string, what: RegExp, re
       "the majority is lost",
       { members: [member(1, leaderless), member(2, down), member(3, down)], hasQuorum: false },
       [
-        ["members", /m2/, /^Restart it, or fix the network.$/],
-        ["members", /m3/, /^Restart it, or fix the network.$/],
+        ["members", /m2/, /^Read the end of its log and restart it, or fix the network.$/],
+        ["members", /m3/, /^Read the end of its log and restart it, or fix the network.$/],
         [
           "quorum",
           /lost quorum.*Only 1 of 3/,
@@ -548,7 +571,7 @@ const TROUBLES: [string, Partial<ClusterFacts>, [check: string, what: RegExp, re
       [
         ["quorum", /lost quorum/, /^Fix the connections to m3\.$/],
         ["peers", /join secret/, /same secret/],
-        ["members", /m2 does not respond/, /Restart it/],
+        ["members", /m2 does not respond/, /restart it/],
       ],
     ],
     [

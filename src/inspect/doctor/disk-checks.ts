@@ -93,7 +93,8 @@ export const corruption: ClusterCheck = each(
   "corruption",
   "Is every database file intact?",
   (report, name) => {
-    if (!report.corruption) return null;
+    if (!report.corruption)
+      return report.fileProblem ? fileFinding(name, report.fileProblem) : null;
     const cause = report.corruption.replace(/^etcdserver: /, "");
     const at = cause.indexOf("; this member");
     const what = `${name} has a ${at < 0 ? cause : cause.slice(0, at)}.`;
@@ -104,3 +105,12 @@ export const corruption: ClusterCheck = each(
     return { severity: "fault", what, remedy };
   },
 );
+
+function fileFinding(name: string, problem: string): Finding {
+  const state = problem.startsWith("ENOENT") ? "were deleted or moved" : "cannot be written";
+  const what = `${name} is still running, but its files ${state}, so it will fail (${problem}).`;
+  const remedy =
+    "Before it stops, take a backup: cairn ctl snapshot save FILE. Then restore the location, the permissions " +
+    "or the mount of its directory. If the files are gone, replace the member.";
+  return { severity: "fault", what, remedy };
+}

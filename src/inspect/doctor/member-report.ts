@@ -35,6 +35,10 @@ const link = z.object({
   /** Number of connections that broke within the last minute, and the latest reason. */
   failures: z.number(),
   failure: z.string(),
+  /** TCP segments with data within about half a minute. The sent ones include the retransmitted ones. */
+  segments: fact(z.object({ sent: z.number(), retransmitted: z.number() })),
+  /** The error with which the peer has exited; null if it reported none. */
+  exitReason: fact(z.nullable(z.string())),
 });
 
 const disk = z.object({
@@ -122,6 +126,8 @@ export const ownReport = z.object({
   recentSyncSeconds: number,
   /** False with --unsafe-no-fsync. */
   isSynced: boolean,
+  /** Why its files could not be opened again for writing; null if they could. */
+  fileProblem: fact(z.nullable(z.string())),
   /** Description of corruption in its database file; null if there is none. */
   corruption: fact(z.nullable(z.string())),
   /** Members whose history differs from its own. */

@@ -102,6 +102,18 @@ function unreachableFinding(member: MemberFacts, facts: ClusterFacts): Finding {
   const name = nameOf(member);
   const where = `at ${member.endpoint}: ${member.problem}.`;
   const what = `${name} does not respond ${where}${dialErrorText(member, facts)}`;
+  const reason = reporting(facts)
+    .flatMap(({ report }) => report.links ?? [])
+    .find(({ memberId, exitReason }) => memberId === member.id && exitReason)?.exitReason;
+  if (reason && !isRunning(member, facts)) {
+    const remedy =
+      "A restart alone may not help. Read the end of its log, and check its files: cairn ctl doctor --data-dir=DIR";
+    return {
+      severity: "fault",
+      what: `${name} does not respond, because it has exited with an error: ${reason}`,
+      remedy,
+    };
+  }
   const ofConnection = connectionRemedy(member.problem ?? "", member.endpoint);
   if (ofConnection !== null) return { severity: "fault", what, remedy: ofConnection };
   if (facts.downIds?.includes(member.id)) {
@@ -113,7 +125,11 @@ function unreachableFinding(member: MemberFacts, facts: ClusterFacts): Finding {
     const replace = isSelfManaged(facts) ? "start it with an empty data directory." : byHand;
     // A change of the membership needs a quorum.
     const orElse = facts.hasQuorum ? ` If its machine or disk is lost, ${replace}` : "";
-    return { severity: "fault", what, remedy: `Restart it, or fix the network.${orElse}` };
+    return {
+      severity: "fault",
+      what,
+      remedy: `Read the end of its log and restart it, or fix the network.${orElse}`,
+    };
   }
   const hasUnseenQuorum = facts.hasQuorum === true && runningVoterCount(facts) < quorumSize(facts);
   if (isRunning(member, facts) || hasUnseenQuorum) {
@@ -137,7 +153,8 @@ export const size: ClusterCheck = {
   question: "Is the number of voters odd?",
   look: (facts) => {
     const count = voters(facts).length;
-    if (count % 2 === 1) return [];
+    // A voter that has never started has a finding of its own, and may have to be removed.
+    if (count % 2 === 1 || voters(facts).some(({ endpoint }) => endpoint === "")) return [];
     const what =
       `The cluster has ${count} voting members, but tolerates ` +
       `no more failures than a cluster of ${count - 1}.`;

@@ -1,4 +1,5 @@
 /** Checks the speed of the links between the members, in each direction. */
+import { placeOf } from "./broken-links.ts";
 import type { ClusterFacts, MemberFacts } from "./cluster-facts.ts";
 import { electionMsOf, isImpaired } from "./connectivity.ts";
 import type { Finding } from "./finding.ts";
@@ -9,6 +10,9 @@ import { schedulingMs } from "./process-checks.ts";
 const DEFAULT_HEARTBEAT_MS = 100;
 /** An election timeout should last ten round trips, and is a risk with fewer than this. */
 const ROUND_TRIPS_PER_ELECTION_MIN = 5;
+/** TCP loses a few segments whenever it probes for bandwidth, so both limits must be reached. */
+const LOSS_FRACTION_MIN = 0.04;
+const LOST_SEGMENTS_MIN = 10;
 
 interface CongestedLink {
   readonly from: MemberFacts;
@@ -19,7 +23,10 @@ interface CongestedLink {
 export const network: ClusterCheck = {
   name: "network",
   question: "Is the network between the members fast enough?",
-  look: (facts) => [...congestionFindings(facts), ...distanceFindings(facts)],
+  look: (facts) => {
+    const delays = [...congestionFindings(facts), ...lossFindings(facts)];
+    return delays.length > 0 ? delays : distanceFindings(facts);
+  },
 };
 
 /** Returns whether a congested link lies between a member and its leader, or may keep it from finding one. */
@@ -63,13 +70,36 @@ function congestionFindings(facts: ClusterFacts): Finding[] {
   }));
 }
 
+export function isLossy({ segments }: LinkReport): boolean {
+  if (segments === undefined) return false;
+  return segments.retransmitted >= Math.max(LOST_SEGMENTS_MIN, LOSS_FRACTION_MIN * segments.sent);
+}
+
+function lossFindings(facts: ClusterFacts): Finding[] {
+  const lossy = reporting(facts).flatMap((from) =>
+    (from.report.links ?? []).filter(isLossy).flatMap((link) => {
+      const to = facts.members.find(({ id }) => id === link.memberId);
+      return to === undefined ? [] : [{ from, to, link }];
+    }),
+  );
+  if (lossy.length === 0) return [];
+  const counts = lossy.map(
+    ({ from, to, link: { segments } }) =>
+      `${segments!.retransmitted} of ${segments!.sent} from ${nameOf(from)} to ${nameOf(to)}`,
+  );
+  const what = `The network ${placeOf(lossy)} loses packets. TCP has recently retransmitted ${counts.join(", ")}.`;
+  const remedy =
+    "Check its interfaces for errors and drops (ip -s link), and its bandwidth limits.";
+  return [{ severity: "risk", what, remedy }];
+}
+
 function distanceFindings(facts: ClusterFacts): Finding[] {
   // All members need the same flags, so only the slowest round trip is reported.
   const [slowest] = reporting(facts)
     .flatMap((from) => roundTripsOf(from.report, facts).map((trip) => ({ from, ...trip })))
     .filter(({ from, ms }) => ms > (from.report.heartbeatMs ?? DEFAULT_HEARTBEAT_MS))
     .sort((a, b) => b.ms - a.ms);
-  if (slowest === undefined || congestedLinks(facts).length > 0) return [];
+  if (slowest === undefined) return [];
   const { from, text, ms } = slowest;
   const { heartbeatMs } = from.report;
   const interval = heartbeatMs === undefined ? "default heartbeat interval" : "heartbeat interval";

@@ -7,8 +7,8 @@ import type { ClusterFacts, MemberFacts } from "./cluster-facts.ts";
 import { hasJustStarted, isRunning } from "./connectivity.ts";
 import type { Finding } from "./finding.ts";
 import { type ClusterCheck, nameOf, namesOf, reporting } from "./member-check.ts";
-import { isCongested } from "./network-checks.ts";
-import { isStarved } from "./process-checks.ts";
+import { isCongested, isLossy } from "./network-checks.ts";
+import { isShortOfCpu } from "./process-checks.ts";
 import { emptyMemberFinding } from "./self-managed-checks.ts";
 
 const CORRECT_URL = "correct its address: cairn ctl member update ID --peer-urls=URL";
@@ -82,8 +82,10 @@ function probeFailuresOf(facts: ClusterFacts): Failure[] {
       const remedy = remedyOf(problem, facts);
       // An overloaded link or member also makes a probe time out, and has a finding of its own.
       const isOverloaded =
-        isCongested(link, from.report, to.report) || [from.report, to.report].some(isStarved);
-      return remedy === undefined && isOverloaded
+        isLossy(link) ||
+        isCongested(link, from.report, to.report) ||
+        [from.report, to.report].some(isShortOfCpu);
+      return isOverloaded && problem.error.includes("timeout") && remedy === undefined
         ? []
         : [{ from, to, problem, remedy: remedy ?? CHECK_ROUTE }];
     }),

@@ -20,6 +20,10 @@ export function schedulingMs({ tickDelayMs = 0 }: MemberReport): number {
   return WAITS_PER_MEASUREMENT * tickDelayMs;
 }
 
+export function isShortOfCpu({ tickDelayMs = 0 }: MemberReport): boolean {
+  return tickDelayMs >= NOTED_DELAY_MS;
+}
+
 export function isStarved(report: MemberReport): boolean {
   return (report.tickDelayMs ?? 0) >= DELAY_FRACTION_MAX * electionMsOf(report);
 }
@@ -29,7 +33,7 @@ export const cpu: ClusterCheck = each(
   "Does every member get enough CPU time?",
   (report, name, facts, member) => {
     const { tickDelayMs = 0 } = report;
-    if (tickDelayMs < NOTED_DELAY_MS) return null;
+    if (!isShortOfCpu(report)) return null;
     const what =
       `${name} is short of CPU time, or is being paused: ` +
       `its timers fire about ${Math.round(tickDelayMs)} ms late.`;

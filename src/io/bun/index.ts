@@ -16,5 +16,6 @@ export { SIGNING_METHODS } from "./signing-keys.ts";
 export { directoryOfUrl } from "./stores/directory-url.ts";
 export { mountPointOf } from "./stores/mount-watch.ts";
 export { openObjectStore } from "./stores/open-object-store.ts";
+export { countTcpSegments } from "./tcp-segments.ts";
 export { warmUpFile } from "./warm-up.ts";
 export { zstd } from "./zstd.ts";

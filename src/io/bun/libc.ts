@@ -13,6 +13,8 @@ export interface Libc {
    * false if it failed.
    */
   sendDatagram(socketPath: string, data: Uint8Array): boolean;
+  /** Fills `info` with the beginning of a socket's `struct tcp_info`. Returns false if it cannot. */
+  readTcpInfo(descriptor: number, info: Uint32Array): boolean;
   /** Makes a signal end the process even while JavaScript is blocked. The exit status is the signal's number. */
   exitOnSignal(signal: number): void;
 }
@@ -22,6 +24,7 @@ const SYMBOLS = {
   fcntl: { args: ["i32", "i32", "i64"], returns: "i32" },
   socket: { args: ["i32", "i32", "i32"], returns: "i32" },
   sendto: { args: ["i32", "ptr", "u64", "i32", "ptr", "u32"], returns: "i64" },
+  getsockopt: { args: ["i32", "i32", "i32", "ptr", "ptr"], returns: "i32" },
   close: { args: ["i32"], returns: "i32" },
   signal: { args: ["i32", "ptr"], returns: "ptr" },
   _exit: { args: ["i32"], returns: "void" },
@@ -40,6 +43,9 @@ const F_SETLEASE = 1024;
 const F_WRLCK = 1;
 const F_UNLCK = 2;
 const SIGURG = 23;
+
+const IPPROTO_TCP = 6;
+const TCP_INFO = 11;
 
 const UNIX_DOMAIN = 1;
 const DATAGRAM_CLOSED_ON_EXEC = 2 | 0o2000000;
@@ -63,6 +69,7 @@ function load(): Libc | null {
         exchange: (one, other) => exchange(library, one, other),
         isOnlyDescriptor: (descriptor) => isOnlyDescriptor(library, descriptor),
         sendDatagram: (socketPath, data) => sendDatagram(library, socketPath, data),
+        readTcpInfo: (descriptor, info) => readTcpInfo(library, descriptor, info),
         exitOnSignal: (signal) => exitOnSignal(library, signal),
       };
     } catch {
@@ -70,6 +77,18 @@ function load(): Libc | null {
     }
   }
   return null;
+}
+
+function readTcpInfo(
+  { symbols }: Library<typeof SYMBOLS>,
+  descriptor: number,
+  info: Uint32Array,
+): boolean {
+  const length = Uint32Array.of(info.byteLength);
+  return (
+    symbols.getsockopt(descriptor, IPPROTO_TCP, TCP_INFO, info, length) === 0 &&
+    length[0] === info.byteLength
+  );
 }
 
 function exitOnSignal({ symbols }: Library<typeof SYMBOLS>, signal: number): void {

@@ -3,7 +3,7 @@
  * to them.
  */
 import { ETCD_VERSION } from "../../base/version.ts";
-import { BunClock, BunRandom } from "../../io/bun/index.ts";
+import { BunClock, BunRandom, countTcpSegments } from "../../io/bun/index.ts";
 import type { RootLogger } from "../../io/bun/log/index.ts";
 import { PEER_LIMITS, PEER_PATH, SocketPeerTransport } from "../../peer/index.ts";
 import { logShare, StartProblem } from "../../server/index.ts";
@@ -77,6 +77,7 @@ function peerTransport(
     clock: new BunClock(),
     logger: log.named("peer"),
     random: new BunRandom(),
+    countSegments: countTcpSegments,
     serverVersion: ETCD_VERSION,
     advertisedPeerUrls: peerUrls,
     leaseSettings: {

@@ -8,17 +8,20 @@ import { type CallContext, EtcdError } from "../../api/index.ts";
 import type { TopCaller } from "../../http/index.ts";
 import type { EdgeParts } from "../network/edge-parts.ts";
 import type { ClusterView } from "./cluster-view.ts";
+import { ExitNotices } from "./exit-notices.ts";
 
 const STATE_QUESTION = "member-state";
 
 export class ClusterReader {
   readonly #parts: EdgeParts;
+  readonly #exits: ExitNotices;
   /** NaN while this member does not lead. */
   #ledSinceMs = Number.NaN;
   #view: Promise<ClusterView> | null = null;
 
   constructor(parts: EdgeParts) {
     this.#parts = parts;
+    this.#exits = new ExitNotices(parts);
     const { member, clock } = parts;
     member.answerPeers(STATE_QUESTION, async (_from, _body, respond) =>
       respond(await (await this.#load()).answer()),
@@ -48,7 +51,8 @@ export class ClusterReader {
 
   #load(): Promise<ClusterView> {
     this.#view ??= import("./cluster-view.ts").then(
-      ({ ClusterView: View }) => new View(this.#parts, STATE_QUESTION, () => this.#ledSeconds()),
+      ({ ClusterView: View }) =>
+        new View(this.#parts, STATE_QUESTION, () => this.#ledSeconds(), this.#exits),
     );
     return this.#view;
   }

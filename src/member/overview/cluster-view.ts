@@ -18,6 +18,7 @@ import {
 import type { PeerAnswer } from "../../peer/index.ts";
 import { hexId, type Member } from "../../state/cluster/index.ts";
 import type { EdgeParts } from "../network/edge-parts.ts";
+import type { ExitNotices } from "./exit-notices.ts";
 import { decodeAnswer, encodeAnswer, type MemberAnswer } from "./member-answer.ts";
 import { overviewOf, type SeenMember } from "./overview-of.ts";
 import { ownAnswer } from "./own-answer.ts";
@@ -36,16 +37,23 @@ export class ClusterView {
   readonly #question: string;
   /** Null while this member does not lead. */
   readonly #ledSeconds: () => number | null;
+  readonly #exits: ExitNotices;
   readonly #selfTest: SelfTest;
   /** The members that did not answer the last time, and until when they are not waited for. */
   readonly #silentUntilMs = new Map<bigint, number>();
   #seen: Promise<readonly SeenMember[]> = Promise.resolve([]);
   #seenMs = Number.NEGATIVE_INFINITY;
 
-  constructor(parts: EdgeParts, question: string, ledSeconds: () => number | null) {
+  constructor(
+    parts: EdgeParts,
+    question: string,
+    ledSeconds: () => number | null,
+    exits: ExitNotices,
+  ) {
     this.#parts = parts;
     this.#question = question;
     this.#ledSeconds = ledSeconds;
+    this.#exits = exits;
     this.#selfTest = new SelfTest(parts);
   }
 
@@ -95,7 +103,7 @@ export class ClusterView {
 
   async #ownAnswer(): Promise<MemberAnswer> {
     await this.#selfTest.run();
-    return ownAnswer(this.#parts, this.#ledSeconds(), this.#selfTest.isUpToDate);
+    return ownAnswer(this.#parts, this.#ledSeconds(), this.#selfTest, this.#exits);
   }
 
   /** Returns the largest prefixes, but only to callers that may see /debug/top. */

@@ -17,16 +17,22 @@ import { archiveDigest } from "../monitoring/shown-settings.ts";
 import type { EdgeParts } from "../network/edge-parts.ts";
 import { peerProblemOf, peerProblemsOf } from "../network/peer-problems.ts";
 import { expiriesOf, hasUnusableTlsFiles } from "../network/prepare-tls.ts";
+import type { ExitNotices } from "./exit-notices.ts";
 import { managementOf } from "./management-of.ts";
 import type { MemberAnswer } from "./member-answer.ts";
 import { isCutOff } from "./member-status.ts";
+import type { SelfTest } from "./self-test.ts";
 
 /** The console asks every few seconds, and each check costs requests to the archive's store. */
 const ACCESS_AGE_MS_MAX = 60_000;
 /** Syncs that are older say nothing about the disk's present state. */
 const RECENT_SYNC_SECONDS = 120;
 
-function linksOf(transport: PeerTransport, membership: Membership): Fact<LinkReport[]> {
+function linksOf(
+  transport: PeerTransport,
+  membership: Membership,
+  exits: ExitNotices,
+): Fact<LinkReport[]> {
   if (!(transport instanceof SocketPeerTransport)) return UNKNOWN;
   const known = (ms: number): Fact<number> => (Number.isNaN(ms) ? UNKNOWN : ms);
   return transport.statistics().map((peer) => ({
@@ -40,6 +46,9 @@ function linksOf(transport: PeerTransport, membership: Membership): Fact<LinkRep
     fastestRoundTripMs: known(peer.roundTrips.minimumMs),
     failures: peer.recentFailures.count,
     failure: peer.recentFailures.reason,
+    segments:
+      peer.recentSegments !== null && peer.recentSegments.sent > 0 ? peer.recentSegments : UNKNOWN,
+    exitReason: exits.reasonOf(peer),
   }));
 }
 
@@ -65,7 +74,8 @@ function archiveReportOf(archive: ArchiveState): ArchiveReport {
 export function ownAnswer(
   { member, config, transport, certificates, clock }: EdgeParts,
   ledSeconds: number | null,
-  isUpToDate: Fact<boolean>,
+  { isUpToDate, fileProblem }: SelfTest,
+  exits: ExitNotices,
 ): MemberAnswer {
   const sample = member.sample();
   const { startSeconds, openFiles, openFilesMax } = processSample();
@@ -107,6 +117,7 @@ export function ownAnswer(
       compactRevision: sample.compactRevision,
       keys: sample.keys,
       isMemoryFull: sample.isMemoryFull,
+      fileProblem,
       corruption: sample.corruption,
       divergedIds: [...sample.divergedIds],
       peerProblems: peerProblemsOf({ member, config, transport }),
@@ -116,7 +127,7 @@ export function ownAnswer(
       syncSeconds: syncSeconds && Math.min(syncSeconds, recentTailSeconds(load)),
       recentSyncSeconds: recentSyncSeconds.since(clock.monotonicMs() - RECENT_SYNC_SECONDS * 1000),
       roundTripSeconds,
-      links: linksOf(transport, member.state.membership),
+      links: linksOf(transport, member.state.membership, exits),
       snapshotTransfers: [...sample.snapshotTransfers],
       electionMs: config["election-timeout"],
       heartbeatMs: config["heartbeat-interval"],

@@ -1,4 +1,6 @@
-/** Tries a linearizable read and new peer connections, because a member's state alone does not show that they work. */
+/** Tries a linearizable read, and what a restart would need: new peer connections, and the member's files. */
+import { constants, promises as files } from "node:fs";
+import { memberPaths } from "../../base/member-paths.ts";
 import { type Fact, UNKNOWN } from "../../inspect/doctor/index.ts";
 import { SocketPeerTransport } from "../../peer/index.ts";
 import type { EdgeParts } from "../network/edge-parts.ts";
@@ -15,7 +17,9 @@ export const SELF_TEST_WAIT_MS = 2500;
 export class SelfTest {
   /** Whether the latest linearizable read succeeded in time. */
   isUpToDate: Fact<boolean> = UNKNOWN;
+  fileProblem: Fact<string | null> = UNKNOWN;
   readonly #parts: EdgeParts;
+  #isTestingFiles = false;
   #running: Promise<unknown> | null = null;
 
   constructor(parts: EdgeParts) {
@@ -35,7 +39,32 @@ export class SelfTest {
     const dials =
       transport instanceof SocketPeerTransport &&
       transport.probeDials(Math.max(DIAL_TIMEOUT_MS_MIN, timeoutMs));
-    return Promise.all([dials, this.#read(Math.max(READ_TIMEOUT_MS_MIN, timeoutMs))]);
+    return Promise.all([
+      dials,
+      this.#within(SELF_TEST_WAIT_MS, this.#testFiles()),
+      this.#read(Math.max(READ_TIMEOUT_MS_MIN, timeoutMs)),
+    ]);
+  }
+
+  /** Open files keep working after they were deleted or lost their permissions. A hung disk occupies one thread. */
+  async #testFiles(): Promise<void> {
+    const { config, member } = this.#parts;
+    if (config["in-memory"] || this.#isTestingFiles) return;
+    this.#isTestingFiles = true;
+    const { snapshotDirectory, databasePath, walDirectory } = memberPaths(
+      config["data-dir"],
+      config["wal-dir"],
+    );
+    const test = (path: string): Promise<void> =>
+      files.access(path, constants.R_OK | constants.W_OK);
+    try {
+      for (const path of [snapshotDirectory, walDirectory, databasePath]) await test(path);
+      await test(member.state.storage.wal.latestSegmentPath);
+      this.fileProblem = null;
+    } catch (error) {
+      this.fileProblem = (error as Error).message;
+    }
+    this.#isTestingFiles = false;
   }
 
   async #read(timeoutMs: number): Promise<void> {

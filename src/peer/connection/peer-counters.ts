@@ -3,6 +3,7 @@
  * as etcd's etcd_network_* metrics.
  */
 import { exponentialBuckets, Histogram } from "../../base/metrics.ts";
+import type { SegmentCounts } from "./peer-socket.ts";
 
 export class PeerCounters {
   sentBytes = 0;
@@ -39,6 +40,7 @@ export interface PeerStatistics {
   };
   /** How often the established connections broke in the last minute, and the latest reason. */
   readonly recentFailures: { readonly count: number; readonly reason: string };
+  readonly recentSegments: SegmentCounts | null;
   readonly queuedMessages: number;
   readonly queuedBytes: number;
   readonly counters: Readonly<PeerCounters>;

@@ -6,7 +6,7 @@ import type { LeaseSettings } from "../wire/lease-settings.ts";
 import type { JoinSecrets } from "./join-secret.ts";
 import type { FailureKind } from "./open-channel.ts";
 import type { ConnectionServices } from "./peer-connection.ts";
-import type { Dial } from "./peer-socket.ts";
+import type { Dial, PeerSocket, SegmentCounts } from "./peer-socket.ts";
 
 export interface PeerLimits {
   /** The longest frame that is accepted. The largest entry must fit. */
@@ -80,6 +80,7 @@ export interface PeerParts {
   readonly logger: Logger;
   readonly random: Random;
   readonly dial: Dial;
+  readonly countSegments?: ((socket: PeerSocket) => SegmentCounts | null) | undefined;
   readonly joinSecrets?: JoinSecrets | undefined;
   readonly limits: PeerLimits;
 }

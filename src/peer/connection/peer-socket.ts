@@ -57,3 +57,9 @@ export interface AgreedSocket {
   readonly socket: PeerSocket;
   readonly protocol: number;
 }
+
+/** Numbers of TCP segments with data. The sent ones include the retransmitted ones. */
+export interface SegmentCounts {
+  readonly sent: number;
+  readonly retransmitted: number;
+}

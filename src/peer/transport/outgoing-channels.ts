@@ -12,6 +12,7 @@ import type { OutstandingRequests } from "../connection/outstanding-requests.ts"
 import { type ConnectionOwner, PeerConnection } from "../connection/peer-connection.ts";
 import type { PeerCounters } from "../connection/peer-counters.ts";
 import type { PeerServices } from "../connection/peer-services.ts";
+import type { PeerSocket, SegmentCounts } from "../connection/peer-socket.ts";
 import type { Lane } from "../port.ts";
 import { hasUrgentChannel } from "../wire/hello.ts";
 
@@ -21,6 +22,9 @@ import { hasUrgentChannel } from "../wire/hello.ts";
 const CHECKS_PER_PING = 2;
 /** Checks of patience below which both ends of a connection need a ping for every check. */
 const PATIENT_CHECKS = 6;
+/** Segments count as recent for one to two of these periods. */
+const SEGMENTS_PERIOD_MS = 20_000;
+const NO_SEGMENTS: SegmentCounts = { sent: 0, retransmitted: 0 };
 
 /** Receives the events of both connections. It must call `close` when either has ended. */
 export interface OutgoingChannelsOwner extends ConnectionOwner {
@@ -40,6 +44,9 @@ export class OutgoingChannels {
   #urgent: PeerConnection | null = null;
   #dialing: ChannelRace | null = null;
   #checks = 0;
+  readonly #sockets: PeerSocket[];
+  /** The counts when the previous and the current period began. */
+  #segments = { previous: NO_SEGMENTS, current: NO_SEGMENTS, untilMs: 0 };
   /** The bytes that the owner's counters include already. */
   #countedBytes = { sent: 0, received: 0 };
 
@@ -48,6 +55,7 @@ export class OutgoingChannels {
     this.#services = services;
     this.#owner = owner;
     this.#url = main.url;
+    this.#sockets = [main.socket];
     this.#main = new PeerConnection(services.connections, main, owner);
   }
 
@@ -65,9 +73,31 @@ export class OutgoingChannels {
     return this.#main[field] + (this.#urgent?.[field] ?? 0);
   }
 
+  /** Both counts are 0 on a platform that has none. */
+  recentSegments(): SegmentCounts {
+    const [now, before] = [this.#countSegments(), this.#segments.previous];
+    return {
+      sent: now.sent - before.sent,
+      retransmitted: now.retransmitted - before.retransmitted,
+    };
+  }
+
+  #countSegments(): SegmentCounts {
+    return this.#sockets
+      .map((socket) => this.#services.options.countSegments?.(socket) ?? NO_SEGMENTS)
+      .reduce((a, b) => ({
+        sent: a.sent + b.sent,
+        retransmitted: a.retransmitted + b.retransmitted,
+      }));
+  }
+
   /** Pings the member, and ends the connections if one of them is silent. Called at regular intervals. */
   check(nowMs: number): void {
     this.#count();
+    if (nowMs >= this.#segments.untilMs) {
+      const [previous, current] = [this.#segments.current, this.#countSegments()];
+      this.#segments = { previous, current, untilMs: nowMs + SEGMENTS_PERIOD_MS };
+    }
     this.#dialUrgent();
     const { silentChecksMax, checkIntervalMs } = this.#services.options.limits;
     if (this.#main.isReceiving) this.#owner.requests.extendBulk(checkIntervalMs);
@@ -99,6 +129,7 @@ export class OutgoingChannels {
         return;
       }
       this.#owner.noteDial(null);
+      this.#sockets.push(outcome.socket);
       this.#urgent = new PeerConnection(this.#services.connections, outcome, this.#owner);
       this.#begin(this.#urgent, outcome.head);
     });

@@ -118,6 +118,10 @@ export class PeerLink implements OutgoingChannelsOwner {
     };
   }
 
+  get recentSegments(): PeerStatistics["recentSegments"] {
+    return this.#channels?.recentSegments() ?? null;
+  }
+
   get recentFailures(): PeerStatistics["recentFailures"] {
     this.#forgetOldFailures();
     return { count: this.#failures.length, reason: this.#failures.at(-1)?.reason ?? "" };

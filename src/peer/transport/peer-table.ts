@@ -79,6 +79,7 @@ export class PeerTable {
         activeSinceMs: link.activeSinceMs,
         roundTripMs: link.roundTripMs,
         roundTrips: link.roundTrips,
+        recentSegments: link.recentSegments,
         recentFailures: link.recentFailures,
         queuedMessages: link.queuedMessages,
         queuedBytes: link.queuedBytes,

@@ -68,6 +68,7 @@ export interface SocketPeerTransportOptions {
    * the archive under a new ID. The dialing member believes only the member that it has dialed.
    */
   readonly succeedsRemoved?: boolean;
+  readonly countSegments?: PeerParts["countSegments"];
   readonly limits?: Partial<PeerLimits>;
   /** Replaces the sockets of the system in tests. */
   readonly dial?: Dial;
@@ -101,10 +102,10 @@ export class SocketPeerTransport implements PeerTransport, PeerServices, Accepto
   #deadlineTimer: Timer | null = null;
 
   constructor(options: SocketPeerTransportOptions) {
-    const { clock, logger, random } = options;
+    const { clock, logger, random, joinSecrets, countSegments } = options;
     const limits = { ...PEER_LIMITS, ...options.limits };
     const dial = options.dial ?? dialWith(options.peerTls, options.localAddress);
-    this.options = { clock, logger, random, dial, limits, joinSecrets: options.joinSecrets };
+    this.options = { clock, logger, random, dial, limits, joinSecrets, countSegments };
     this.peerTls = options.peerTls;
     this.succeedsRemoved = options.succeedsRemoved === true;
     this.serverVersion = options.serverVersion;

@@ -54,13 +54,12 @@ class Scene {
     spawnSync("dd", ["if=/dev/zero", `of=${directory}/other`, "bs=4k", "count=50000"]);
   }
 
-  delaySyncs({ pid }, delay) {
-    const calls = [
-      "-e",
-      "trace=fsync,fdatasync",
-      "-e",
-      `inject=fsync,fdatasync:delay_enter=${delay}`,
-    ];
+  delaySyncs(member, delay) {
+    this.alterSyncs(member, `delay_enter=${delay}`);
+  }
+
+  alterSyncs({ pid }, injection) {
+    const calls = ["-e", "trace=fsync,fdatasync", "-e", `inject=fsync,fdatasync:${injection}`];
     const tracer = Bun.spawn(["strace", "-f", "-qq", "-o", "/dev/null", ...calls, "-p", `${pid}`]);
     this.onHeal(() => tracer.kill("SIGKILL"));
   }
@@ -188,6 +187,25 @@ const FAULTS = {
     cause: /^FOLLOWER does not respond/,
     also: ONE_MORE_FAILURE,
     seenBy: { follower: null },
+  },
+  "a follower exits after an error of its disk": {
+    inject(scene) {
+      scene.alterSyncs(scene.follower, "error=EIO");
+      scene.keepWriting(10);
+      scene.onHeal(() => scene.cluster.restart(scene.follower));
+    },
+    cause: /^FOLLOWER does not respond, because it has exited with an error: disk operation failed/,
+    also: ONE_MORE_FAILURE,
+    seenBy: { follower: null },
+  },
+  "the log directory of a running follower is moved": {
+    inject(scene) {
+      const directory = `${scene.follower.dataDirectory}/member/wal`;
+      renameSync(directory, `${directory}.away`);
+      scene.onHeal(() => renameSync(`${directory}.away`, directory));
+    },
+    cause: /^FOLLOWER is still running, but its files were deleted or moved/,
+    command: "cairn ctl snapshot save",
   },
   "the link between two followers is cut": {
     proxied: true,

@@ -23,7 +23,7 @@ const PROGRAMS = {
 };
 const READ_ONLY =
   `archive list,archive test-restore,archive verify,bench disk,cert show,ctl cluster status,ctl doctor,
-ctl endpoint hashkv,ctl get,ctl lease list,ctl member list,ctl migrate status,ctl top`.split(
+ctl endpoint hashkv,ctl get,ctl lease list,ctl member list,ctl migrate status,ctl snapshot save,ctl top`.split(
     /,\s*/,
   );
 /** The tests that create a problem, and run its remedy as it is printed. */

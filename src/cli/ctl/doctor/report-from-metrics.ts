@@ -61,6 +61,7 @@ export function reportOf(
     ...latenciesOf(metrics.histograms(SYNCS)[0], metrics.histograms(ROUND_TRIPS)),
     recentSyncSeconds: UNKNOWN,
     isSynced: "unsafe-no-fsync" in settings ? !settings["unsafe-no-fsync"] : UNKNOWN,
+    fileProblem: UNKNOWN,
     corruption: status.errors.find((text) => text.includes("corrupt database file")) ?? null,
     divergedIds: [...divergedIdsOf(status.errors)],
     peerProblems: own?.peerProblems,
