@@ -223,6 +223,8 @@ test.each([
   ["m a", "9"],
   ["m y", "9"],
   ["n", ""],
+  ["a x", "4 6 7 5 8 9"],
+  ["l y", "5 8 9"],
 ])("a walk from the position %p visits the pages %p", (position, expected) => {
   const { file, meta } = builtTree([
     branch({ b: 4, m: 5 }),
@@ -262,4 +264,79 @@ test("a tree can be used after a sweep has removed all of its leaves", () => {
     root.put(utf8("k"), EMPTY_BYTES);
   };
   expect(layoutAfter(threeLevels(), 0.5, change)).toBe("1");
+});
+
+test.each([
+  [[503, 504], "(2) 1 1"],
+  [[300, 1008], "(2) 1 1"],
+  [[100, 900], "2"],
+])("thinned leaves of %j bytes end up as %s", (sizes, expected) => {
+  const tree = builtTree([
+    branch({ k100: 4, k110: 5 }),
+    ...sizes.map((bytes, i) => leaf(sized(10 * i, bytes), sized(10 * i + 1, 20))),
+  ]);
+  const remove = (root) => {
+    for (const n of [1, 11]) root.delete(utf8(keyOf(n)));
+  };
+  expect(layoutAfter(tree, 0.9, remove)).toBe(expected);
+});
+
+test("a branch with one child is merged, however long its key is", () => {
+  const [a, f, m, x] = [..."afmx"].map((letter) => letter.repeat(300));
+  const tree = builtTree([
+    branch({ [a]: 4, [m]: 5 }),
+    branch({ [a]: 6, [f]: 7 }),
+    branch({ [m]: 8, [x]: 9 }),
+    ...[a, f, m, x].map((key) => leaf(key)),
+  ]);
+  expect(layoutAfter(tree, 0.5, (root) => root.delete(utf8(f)))).toBe("(3) 1 1 1");
+});
+
+test.each([
+  [1001, 1],
+  [1002, 2],
+])("an entry of %d bytes takes %d pages", (bytes, pageCount) => {
+  const write = builtTree([leaf()]).beginWrite();
+  write.root().put(utf8(keyOf(0)), sized(0, bytes)[1]);
+  write.plan();
+  expect(write.allocated[0].pageCount).toBe(pageCount);
+});
+
+test.each([
+  ["a", 8],
+  ["k110", 7],
+  ["k111", 7],
+  ["k129", 6],
+])(
+  "a search for pages that resumes at %p begins with the leaf of that key, and changes %d pages",
+  (from, count) => {
+    const write = threeLevels().beginWrite();
+    withBudget(400, () => write.tree.moveFrom(6, utf8(from)));
+    expect(write.changedPages).toBe(count);
+  },
+);
+
+test("a scrub pauses in several buckets, and continues if its bucket has become empty", () => {
+  const tree = builtTree([
+    leaf(bucketEntry("a", 4), bucketEntry("b", 7)),
+    branch({ a: 5, b: 6 }),
+    leaf("a"),
+    leaf("b"),
+    branch({ m: 8, x: 9 }),
+    leaf("m"),
+    leaf("x"),
+  ]);
+  // The missing checksums are not added, so that only the test changes the tree.
+  const elsewhere = builtTree([leaf()]).beginWrite();
+  const pagesVisited = (afterFirstStep) => {
+    const pass = new TreeScrub(tree.beginAudit());
+    const step = () => withBudget(0, () => pass.step(tree.beginRead(), () => elsewhere));
+    step();
+    afterFirstStep();
+    while (!step());
+    return pass.rewrittenPages + pass.verifiedPages;
+  };
+  const empty = () =>
+    layoutAfter(tree, 0.5, (root) => root.bucket(utf8("a")).sweep(EMPTY_BYTES, 9, () => "remove"));
+  expect([() => {}, empty].map(pagesVisited)).toEqual([7, 6]);
 });

@@ -92,6 +92,6 @@ test("an audit accounts for provisional commits before it, and ignores a file th
   const scrubOf = (audit, read) =>
     withBudget(0, () => new TreeScrub(audit).step(read, () => builtTree([leaf()]).beginWrite()));
   expect(scrubOf(tree.beginAudit(), tree.beginProvisionalRead())).toBe(true);
-  const audit = builtTree([leaf()]).beginAudit();
+  const audit = builtTree([leaf(), leaf()]).beginAudit();
   expect(scrubOf(audit, builtTree([leaf()]).beginRead())).toBe(true);
 });

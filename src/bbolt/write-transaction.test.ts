@@ -4,7 +4,7 @@ import { SeededRandom } from "../io/testing/seeded-random.ts";
 import { forEachSeed } from "../io/testing/test-seed.ts";
 import { TreeCheck } from "./check.ts";
 import { NO_FREELIST } from "./meta.ts";
-import { readNewestMeta } from "./open-file.ts";
+import { readMetas, readNewestMeta } from "./open-file.ts";
 import { KEY_BYTES_MAX } from "./page.ts";
 import {
   branch,
@@ -265,4 +265,26 @@ test("a commit caches its branches, and leaves buckets alone that were only read
   const root = tree.beginRead().root();
   expect([root.get(KEY), reads.mock.calls.length, write.dropped]).toEqual([KEY, 1, [5, 3, 2]]);
   expect(root.bucket(utf8("b"))).toBe(root.bucket(utf8("b")));
+});
+
+test.each([
+  ["a", false],
+  ["x", true],
+])(
+  "a full leaf behind %p is written before the commit only at the end of the tree: %p",
+  (prefix, isWritten) => {
+    const write = builtTree([branch({ a: 4, x: 5 }), leaf("a"), leaf("x")]).beginWrite();
+    const keys = [1, 2, 3, 4, 5, 6].map((n) => utf8(`${prefix}${n}`));
+    for (const key of keys)
+      write.root().put(key, new Uint8Array(60_000).fill(key[1]), 30_000, 60_000);
+    expect(write.allocated.length > 0).toBe(isWritten);
+    expect(keys.map((key) => write.root().get(key).at(29_999))).toEqual(keys.map((key) => key[1]));
+  },
+);
+
+test("the commit after a provisional one does not overwrite the durable meta page", () => {
+  const file = builtFile([leaf()]);
+  const tree = TreeFile.open(file, { pageCacheBytes: 0 });
+  for (const isProvisional of [true, false]) commit(tree, KEY, isProvisional);
+  expect(readMetas(file).map(({ transactionId }) => transactionId)).toEqual([4, 1]);
 });

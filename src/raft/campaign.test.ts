@@ -1,9 +1,13 @@
 // Tests which events start, delay and end the campaign of member 1.
-import { expect, test } from "bun:test";
+import { describe, expect, test } from "bun:test";
+import { utf8 } from "../base/bytes.ts";
+import { ENTRY_MEMBERSHIP } from "./entry.ts";
 import { TestMember } from "./testing/test-member.ts";
 import {
+  append,
   heartbeat,
   heartbeatResponse,
+  ofKind,
   preVote,
   preVoteResponse,
   vote,
@@ -147,6 +151,12 @@ test.each([
     [FOLLOW, leaderDown(3n, 4n, 5n), PRE_VOTE, { ...PRE_VOTE, from: 4n }, 1],
   ],
   [
+    "a failover does not campaign while that is suspended",
+    "pre-candidate",
+    FIVE,
+    [FOLLOW, leaderDown(3n, 4n, 5n), PRE_VOTE, { ...PRE_VOTE, from: 4n }, suspend(true), 1],
+  ],
+  [
     "a failover ends with its timeout",
     "candidate",
     FIVE,
@@ -216,23 +226,94 @@ test("messages about votes carry the commit index to all but a leader", () => {
   }
 });
 
-test.each([
-  ["a new term", 1, 15],
-  ["a new term", 9, 30],
-  ["its vote", 9, 10],
-])("a member that has synced %s for %d ticks campaigns after %d more", (what, syncTicks, ticks) => {
-  const member = after(
-    {},
-    what === "its vote"
-      ? vote({ ...UP_TO_DATE, term: 2 })
-      : heartbeatResponse({ from: 2, term: 2 }),
-  );
+/** Returns a member whose sync of a new term or vote has just ended after `syncTicks`. */
+function afterSlowSync(step, syncTicks) {
+  const member = after(NO_PRE_VOTE, step);
   member.isDiskSlow = true;
   member.settle();
   member.tick(syncTicks);
   member.sync();
-  expect([ticks - 1, 1].map((count) => member.tick(count) ?? member.raft.role)).toEqual([
-    "follower",
-    "pre-candidate",
-  ]);
+  member.settle();
+  return member;
+}
+
+describe.each([
+  [2, 14],
+  [9, 30],
+])("after a sync of %d ticks, the other disks get %d ticks", (syncTicks, ticks) => {
+  const around = (member, observe) =>
+    [ticks - 1, 1].map((count) => member.tick(count) ?? observe());
+
+  test("before a candidate's timeout begins", () => {
+    const member = afterSlowSync(startCampaign, syncTicks);
+    member.tick(9);
+    expect(around(member, () => member.raft.role)).toEqual(["candidate", "pre-candidate"]);
+  });
+
+  test("before a voter grants a pre-vote", () => {
+    const member = afterSlowSync(vote({ ...UP_TO_DATE, term: 2 }), syncTicks);
+    expect(around(member, () => grantsPreVote(member))).toEqual([false, true]);
+  });
+});
+
+function grantsPreVote(member) {
+  member.raft.step(preVote({ from: 3, term: 5, lastIndex: 9, lastTerm: 4 }));
+  return kinds(member).includes("pre-vote-response 3");
+}
+
+test.each([
+  ["another member", { ...FOLLOW, term: 2 }],
+  ["the member itself", votes(2)],
+])("the wait for other disks ends once %s leads", (_, message) => {
+  const member = afterSlowSync(startCampaign, 9);
+  member.raft.step(message);
+  member.raft.step(heartbeatResponse({ from: 2, term: 3 }));
+  member.isDiskSlow = false;
+  member.settle();
+  expect(grantsPreVote(member)).toBe(true);
+});
+
+test("a pre-candidate repeats its request while it waits for other disks", () => {
+  const member = afterSlowSync(vote({ ...UP_TO_DATE, term: 2 }), 9);
+  member.tick(20);
+  expect(ofKind(member.settle(), "pre-vote").length).toBe(2 * 4);
+});
+
+test("a follower that is syncing its term still misses its leader after the timeout", () => {
+  const member = afterSlowSync({ ...FOLLOW, term: 2 }, 9);
+  member.tick();
+  expect(member.raft.role).toBe("candidate");
+});
+
+test("a candidate that loses keeps its vote", () => {
+  expect(after(NO_PRE_VOTE, startCampaign, votes(2, false), votes(3, false)).status).toMatchObject({
+    role: "follower",
+    vote: 1n,
+  });
+});
+
+test("a message for another member changes nothing, and neither does one from this member", () => {
+  for (const header of [{ to: 3n }, { from: 1n }])
+    expect(after({}, { ...FOLLOW, ...header }).raft.leader).toBe(0n);
+});
+
+test("a follower that learns of a committed membership change from a candidate keeps its leader", () => {
+  const entries = [{ term: 1, index: 2, kind: ENTRY_MEMBERSHIP, data: utf8("update 1") }];
+  const { raft } = after({}, append({ from: 2, term: 1, previous: [1, 1], entries }), {
+    ...preVote({ from: 3, term: 2 }),
+    commit: 2,
+    commitTerm: 1,
+  });
+  expect([raft.commit, raft.leader]).toEqual([2, 2n]);
+});
+
+test("a member outside of a cluster with one voter is not alone", () => {
+  expect(after({ voters: [2] }).raft.isAlone()).toBe(false);
+});
+
+test("a repeated vote is not merged with an acknowledgment", () => {
+  const request = vote({ from: 2, term: 1, lastIndex: 1, lastTerm: 1 });
+  const member = after({}, request, append({ from: 2, term: 1 }));
+  member.raft.step(request);
+  expect(kinds(member)).toEqual(["append-accepted 2", "vote-response 2"]);
 });

@@ -55,3 +55,10 @@ test.each([
   cluster.settle();
   expect(commits()[1]).toBe(expected[1]);
 });
+
+test("a follower that reads is told of a commit that it has not acknowledged yet", () => {
+  const { cluster, leader, commits } = afterCommit();
+  leader.raft.step({ kind: "read-index", from: 3n, to: 1n, term: 0, id: 1 });
+  cluster.settle();
+  expect(commits()[2]).toBe(2);
+});

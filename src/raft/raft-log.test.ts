@@ -289,3 +289,11 @@ test("a membership change no longer delays commits once it is replaced", () => {
   log.appendAfterMatch(entriesOf([2, 3], 6));
   expect(log.mayCommitMembershipAfter(6)).toBe(false);
 });
+
+test("entries up to the durable commit index are applied although a membership change follows", () => {
+  const { log, take } = halfStored();
+  log.push({ index: 7, term: 2, kind: ENTRY_MEMBERSHIP });
+  log.appliedTo(take().at(-1));
+  log.persistedTo(1);
+  expect([take(), log.persisted]).toEqual([[3, 4], 4]);
+});

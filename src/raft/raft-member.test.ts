@@ -5,7 +5,7 @@ import { ENTRY_MEMBERSHIP } from "./entry.ts";
 import { MemoryLog } from "./log-storage.ts";
 import { TestCluster } from "./testing/test-cluster.ts";
 import { configurationOf, entriesOf, TestMember } from "./testing/test-member.ts";
-import { accepted, append, heartbeat, ofKind, vote } from "./testing/test-messages.ts";
+import { accepted, append, heartbeat, ofKind, rejected, vote } from "./testing/test-messages.ts";
 
 const REPORTS = [
   "reportUnreachable",
@@ -341,4 +341,36 @@ test("a lone leader reads only from its first commit on", () => {
     return member.raft.readableIndex();
   });
   expect(indexes).toEqual([-1, 3]);
+});
+
+test("a stale rejection causes no append", () => {
+  const leader = TestCluster.of(3).elect(1);
+  leader.raft.step(rejected({ from: 2, term: 1, index: 1, hint: [0, 0] }));
+  expect(leader.settle()).toEqual([]);
+});
+
+test("a leader that has removed itself and stays counts only the others", () => {
+  const cluster = TestCluster.of(3, { stepDownOnRemoval: false, readMode: "lease" });
+  const leader = cluster.elect(1);
+  leader.proposeChange("remove", 1);
+  cluster.tickAll(2);
+  leader.raft.persisted(0);
+  expect([leader.raft.role, leader.raft.readableIndex()]).toEqual(["leader", 2]);
+});
+
+test("a leader has no lease before a heartbeat is answered, however early it was elected", () => {
+  const member = new TestMember({ id: 1, voters: [1], readMode: "lease" });
+  member.raft.campaign();
+  member.settle();
+  member.proposeChange("add-voter", 2);
+  member.settle();
+  expect([member.raft.commit, member.raft.readableIndex()]).toEqual([2, -1]);
+});
+
+test("a commit index is handed out even if nothing can be applied yet", () => {
+  const { raft } = new TestMember({ id: 1 });
+  raft.step(append({ from: 2, term: 1, entries: entriesOf([1]) }));
+  raft.takeReady();
+  raft.step(heartbeat({ from: 2, term: 1, commit: 1, tick: 0 }));
+  expect(raft.takeReady()).toMatchObject({ hardState: { commit: 1 }, committed: [], messages: [] });
 });

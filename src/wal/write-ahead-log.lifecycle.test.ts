@@ -330,3 +330,35 @@ test("a programming error is never taken for a failure of the disk", () => {
     expect(use).toThrow("a bug");
   }
 });
+
+test("after 10 ms without a sync, one probe of the disk precedes the next batch or mark", () => {
+  const clock = new SimClock();
+  const world = new TestLog({ clock }).commit(1);
+  const probes = [];
+  world.disk.probe = (...probe) => probes.push(probe);
+  const counts = () => [world.log.syncedIndex(), world.log.statistics().markCount, probes.length];
+  for (const ms of [9, 9, 10, 0]) {
+    clock.advance(ms);
+    world.commit(1);
+  }
+  expect([counts(), probes[0].slice(0, 2)]).toEqual([
+    [3, 0, 1],
+    [world.path(), "write"],
+  ]);
+  probes[0][2]();
+  clock.advance(1000);
+  expect(counts()).toEqual([5, 0, 2]);
+  probes[1][2]();
+  expect(counts()).toEqual([5, 1, 2]);
+});
+
+test("a batch that waits for a long sync needs no probe", () => {
+  const clock = new SimClock();
+  const world = new TestLog({ clock });
+  world.disk.syncMode = "step";
+  world.commit(1).disk.probe = () => expect.unreachable();
+  clock.advance(50);
+  world.commit(1);
+  while (world.disk.step());
+  expect(world.log.syncedIndex()).toBe(2);
+});
