@@ -195,6 +195,11 @@ const TROUBLES: [string, Partial<ClusterFacts>, [check: string, what: RegExp, re
       [["clocks", /this machine is 600 s behind the members'/, /set-ntp/]],
     ],
     [
+      "a member that serves reads gets no reports",
+      { members: [member(1), member(2, { report: null }), member(3, { report: null })] },
+      [["quorum", /reports of m2, m3 did not reach m1 in time/, /MTU of m1/]],
+    ],
+    [
       "one member is connected, but sends no report",
       third({ report: null }),
       [["members", /m3 is connected, but did not report/, /frozen/]],
@@ -261,7 +266,7 @@ const TROUBLES: [string, Partial<ClusterFacts>, [check: string, what: RegExp, re
       },
       [
         ["members", /m2 is running, but has lost its data/, /^Leave it running/],
-        ["members", /m3 does not respond/, /^Restart it/],
+        ["members", /m3 does not respond/, /^Read the end of its log and restart it/],
         ["quorum", /lost quorum/, /recover-quorum/],
       ],
     ],

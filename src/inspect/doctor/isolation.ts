@@ -20,15 +20,19 @@ export function unheardMembers(facts: ClusterFacts): MemberFacts[] {
 export function isolationFindings(facts: ClusterFacts): Finding[] {
   const unheard = unheardMembers(facts);
   if (unheard.length === 0) return [];
-  const minority = reporting(facts);
-  const names = namesOf(minority);
+  const names = namesOf(reporting(facts));
+  if (facts.hasQuorum === true) {
+    const what = `The reports of ${namesOf(unheard)} did not reach ${names} in time, so they were not checked.`;
+    const remedy = `Try again. If this persists, check the CPU, the bandwidth and the MTU of ${names}.`;
+    return [{ severity: "risk", what, remedy, isSymptom: true }];
+  }
   const reasons = unheard.map(
     (member) =>
       `${nameOf(member)} (${dialErrorOf(member, facts) ?? "connected, but no report arrives"})`,
   );
   return [
     {
-      severity: minority.every(({ report }) => report.isUpToDate) ? "risk" : "fault",
+      severity: "fault",
       what: `${names} cannot communicate with a majority of the members: ${reasons.join(", ")}.`,
       remedy:
         "Ask one of those members, because they may be working. If so, check the firewall, the routes, " +

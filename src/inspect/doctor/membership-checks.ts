@@ -71,7 +71,7 @@ function absenceFinding(member: MemberFacts, facts: ClusterFacts): Finding {
   if (member.problem === null) {
     const what = `${nameOf(member)} is connected, but did not report its state, so it was not checked.`;
     const remedy = "If this persists, check whether the member is frozen or overloaded.";
-    return { severity: "risk", what, remedy };
+    return { severity: "risk", what, remedy, isSymptom: true };
   }
   if (mayFollow(member, facts)) {
     const what = `Learner ${id} has no name. Either it has never started, or it is a \`cairn follow\` process.`;

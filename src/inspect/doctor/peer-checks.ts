@@ -97,7 +97,7 @@ function probeFindingOf(failures: readonly Failure[]): Finding {
   const what =
     `${namesOf(failures.map(({ from }) => from))} cannot open new connections to ${nameOf(to)}: ` +
     `${causeOf(problem)}. The existing connections work until one side restarts.`;
-  return { severity: "risk", what, remedy };
+  return { severity: "risk", what, remedy, isSymptom: problem.error.includes("timeout") };
 }
 
 function causeOf({ moved, error }: PeerProblem): string {
