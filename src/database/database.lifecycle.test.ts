@@ -329,13 +329,13 @@ test("a batch has many changed pages from 256 on", () => {
 });
 
 test.each([
-  ["a commit", "commit"],
-  ["a half-applied entry", "holdCommits"],
-])("a defragmentation waits for %s", (_, method) => {
+  ["continues beside another commit", "commit", "more"],
+  ["waits for a half-applied entry", "holdCommits", "waiting"],
+])("a defragmentation %s", (_, method, progress) => {
   const { database, write, settle } = setup();
   write();
   database[method]();
-  expect(withBudget(0, () => database.beginDefragmentation().step())).toBe("waiting");
+  expect(withBudget(0, () => database.beginDefragmentation().step())).toBe(progress);
   settle();
 });
 

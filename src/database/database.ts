@@ -325,8 +325,7 @@ export class Database extends BatchedBuckets {
       pageBytes: this.tree.pageBytes,
       sizeBytes: () => this.sizeBytes(),
       inUseBytes: () => this.inUseBytes(),
-      // No page becomes free while an entry is half applied, so moving pages would only grow the file.
-      isCommitting: () => this.isCommitting() || this.#isHeld,
+      isSpilling: () => this.#isHeld || this.committing?.isProvisional === true,
       hasManyChangedPages: () => this.hasManyChangedPages(),
       hasPagesToRelease: () => this.tree.hasPagesToRelease(),
       writer: () => this.writer(),

@@ -10,7 +10,8 @@ export interface DefragmentationHost {
   pageBytes: number;
   sizeBytes(): number;
   inUseBytes(): number;
-  isCommitting(): boolean;
+  /** No page becomes free while an entry is half applied, so moving pages would only grow the file. */
+  isSpilling(): boolean;
   /** Returns whether the open batch must be committed before more pages are changed. */
   hasManyChangedPages(): boolean;
   /** Returns whether another commit would free more pages, or make the file shorter. */
@@ -39,6 +40,8 @@ export class Defragmentation {
   #move: TailMove | null = null;
   #settling = 0;
   #sizeBefore = 0;
+  /** Only its own commits are awaited, because some commit is always running on a slow disk. */
+  #isCommitting = false;
   #isDone = false;
 
   constructor(host: DefragmentationHost) {
@@ -49,10 +52,10 @@ export class Defragmentation {
   step(): "more" | "waiting" | "done" {
     if (this.#isDone) return "done";
     const host = this.#host;
-    if (host.isCommitting()) return "waiting";
+    if (this.#isCommitting || host.isSpilling()) return "waiting";
     if (this.#settling > 0) {
       this.#settling--;
-      host.commitAlways(() => {
+      this.#commit(() => {
         if (this.#settling > 0) return;
         if (host.hasPagesToRelease()) this.#settling++;
         else this.#endPass();
@@ -64,8 +67,16 @@ export class Defragmentation {
       this.#move = null;
       this.#settling = SETTLING_COMMITS;
     } else if (!host.hasManyChangedPages()) return "more";
-    host.commitAlways(() => {});
+    this.#commit(() => {});
     return "waiting";
+  }
+
+  #commit(done: () => void): void {
+    this.#isCommitting = true;
+    this.#host.commitAlways(() => {
+      this.#isCommitting = false;
+      done();
+    });
   }
 
   #beginPass(): TailMove {

@@ -47,3 +47,17 @@ test("a write to a volume that was frozen during a pause waits without blocking 
     { answered: true, error: null },
   ]);
 });
+
+test("a defragmentation finishes on a disk so slow that a commit is always running", () => {
+  const world = new MemberWorld().start();
+  const { disk, clock, member } = world;
+  disk.syncMode = "step";
+  let isDone = false;
+  for (let round = 0; round < 200 && !isDone; round++) {
+    world.put("k");
+    clock.advance(1000);
+    disk.step();
+    if (round === 20) member.parts.defragmenter.run(() => (isDone = true));
+  }
+  expect(isDone).toBe(true);
+});
