@@ -8,6 +8,7 @@ import { encodeRecord } from "../record.ts";
 import { StoreLoader } from "../restore.ts";
 import { checkpointSegment, checkpointSource } from "../testing/checkpoint-bytes.ts";
 import { ALL_KEYS, newTestStore, numbered } from "../testing/test-store.ts";
+import { BlockWriter } from "./block-writer.ts";
 import { encodeEndMark } from "./format.ts";
 
 function load(database, bytes) {
@@ -207,4 +208,60 @@ test("a writer needs a readable and durable revision of the current state, and e
   replace();
   expect(writers[1].step()).toBe("outdated");
   for (const writer of writers) expect(() => writer.step()).toThrow("is not over");
+});
+
+test.each(["whole", "new", "changed"])(
+  "one undecodable block of %s keys among good ones spoils the file",
+  (kind) => {
+    const { database, store, put } = newTestStore();
+    put("a");
+    const segments = [checkpointSegment(store)];
+    put("b");
+    if (kind !== "whole") segments.push(checkpointSegment(store, 2));
+    const block = new BlockWriter(kind);
+    block.key(utf8("c"), 1);
+    const file = concatBytes([
+      concatBytes(segments).subarray(0, -12),
+      block.take(),
+      encodeEndMark(2),
+    ]);
+    expect(load(database, file).lines[0]).toBe("has a block that cannot be decoded");
+  },
+);
+
+test("a single key is compared with the database too", () => {
+  const { database, store, put } = newTestStore();
+  put("a");
+  const file = checkpointSegment(store);
+  database.getRevision = () => encodeRecord(utf8("b"), 2, 2, 1, utf8(""), 0n);
+  expect(load(database, file).lines[0]).toContain("does not have");
+});
+
+test("a checkpoint is the same before and after the sweep, and reads no record of a plain key", () => {
+  const { database, store, put, compact } = newTestStore();
+  for (const names of ["ab", "ab", "a", "a"]) put([...names]);
+  store.scheduleCompaction(3);
+  const lookups = spyOn(database, "getRevision");
+  const before = checkpointSegment(store);
+  compact(3);
+  expect([checkpointSegment(store), lookups.mock.calls]).toEqual([before, []]);
+});
+
+test("a delta ignores later changes, and its work depends only on the changed keys", () => {
+  const { store, put } = newTestStore();
+  put(numbered(200));
+  for (let i = 0; i < 41; i++) put("k1000");
+  const [revision, delta, parts] = [store.revision(), checkpointSegment(store, 2), []];
+  put(numbered(20));
+  const writer = store.beginCheckpoint(
+    { write: (bytes) => parts.push(bytes.slice()) },
+    2,
+    revision,
+  );
+  const { units } = runPaced(
+    stepsOf(() => writer.step() === "done"),
+    4,
+    2,
+  );
+  expect([concatBytes(parts), Math.round(units)]).toEqual([delta, 15]);
 });

@@ -78,3 +78,14 @@ test.each([
   );
   expect([moved, arena.isDraining(), arena.drainSparseChunks()]).toEqual([drained, false, false]);
 });
+
+test("keys that were loaded in bulk keep their chunk until they are freed", () => {
+  const arena = new KeyArena();
+  arena.openChunk().set([1, 0, 97], 8 * arena.openUnit);
+  arena.noteLoaded(2);
+  const long = arena.add(new Uint8Array(MIB + 1).fill(7));
+  arena.add(new Uint8Array(MIB - 6));
+  expect([arena.copy(1)[0], arena.copy(long).at(-1), arena.openChunkIndex]).toEqual([97, 7, 2]);
+  arena.free(1);
+  expect(arena.allocatedBytes()).toBe(2 * MIB + 8);
+});

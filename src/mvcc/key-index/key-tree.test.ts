@@ -82,3 +82,32 @@ test.each([
   nodes.words(node)[nodes.offset(node) + word] = value;
   expect(() => checkNodes(nodes, entries, keys, root, height)).toThrow(message);
 });
+
+test.each([
+  [0.5, [63, 63, 1]],
+  [62.5, [63, 63, 1]],
+  [125.5, [62, 64, 1]],
+])("a full leaf that is not the last one is halved for a key at %d", (key, sizes) => {
+  const tree = new KeyTree(
+    { keyReference: (id) => (id === 999 ? key : id), isTombstone: () => false },
+    keys,
+  );
+  for (const id of upTo(126)) tree.insert(id, id);
+  tree.insert(key, 999);
+  tree.check();
+  expect(leafSizes(tree)).toEqual(sizes);
+});
+
+test.each([
+  [205, [125]],
+  [206, [63, 63]],
+])("a leaf of a tree of %i keys is repaired when it falls below a quarter", (count, sizes) => {
+  const tree = new KeyTree(entries, keys);
+  tree.fill(count, []);
+  for (const id of upTo(79)) tree.remove(id);
+  expect(leafSizes(tree)).toEqual([31, count - 110]);
+  tree.remove(80);
+  expect(leafSizes(tree)).toEqual(sizes);
+  // No key was marked as deleted.
+  expect(() => tree.check()).toThrow("living mark");
+});

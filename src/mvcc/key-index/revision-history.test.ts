@@ -106,3 +106,16 @@ test.each([
     expect([history.revisionCount(), history.allocatedBytes()]).toEqual([0, 2 * 65_536]);
   },
 );
+
+test("trimmed histories move to the smallest blocks, and emptied ones are freed", () => {
+  const history = new RevisionHistory();
+  const full = Array.from({ length: 40 }, () => pushRange(history, 0, 1, 257));
+  const heads = [
+    ...full.map((head) => history.trim(head, 256, () => false)),
+    pushRange(history, 0, 256, 2),
+  ];
+  // Two empty chunks are kept as spares.
+  expect(history.allocatedBytes()).toBe(3 * 65_536);
+  for (const head of heads) expect(history.trim(head, 257, () => true)).toBe(0);
+  expect(history.allocatedBytes()).toBe(2 * 65_536);
+});
