@@ -47,7 +47,11 @@ export function buildRestores(options: MemberOptions, built: BuiltParts, parts: 
       awaitsRestore: built.awaitsRestore,
     },
     catchUp,
-    flushOwnArchive: async () => (await built.fence.splitGuard?.flushArchive()) ?? false,
+    flushOwnArchive: async () => {
+      // The coordinator may have applied the restore before the leader, whose syncs would use up the flush's time.
+      if (built.restoreApplier.isWaiting) await catchUp();
+      return (await built.fence.splitGuard?.flushArchive()) ?? false;
+    },
   });
   parts.add(restores);
 
