@@ -132,6 +132,8 @@ export const ownReport = z.object({
   corruption: fact(z.nullable(z.string())),
   /** Members whose history differs from its own. */
   divergedIds: fact(z.array(JSON_ID)),
+  /** Members that it removed by forcing a new cluster, although they were running. */
+  forcedOutIds: fact(z.array(JSON_ID)),
 
   peerProblems: fact(z.array(z.object(peerProblem.shape))),
   links: fact(z.array(link)),

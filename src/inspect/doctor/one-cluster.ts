@@ -9,7 +9,10 @@ export const oneCluster: Check<ClusterFacts> = {
   question: "Do all endpoints belong to one cluster?",
   look: (facts) => {
     const { views = [] } = facts;
-    return differentIds(views) ?? differentHistories(views) ?? foreignPeers(facts);
+    return (
+      differentIds(views) ??
+      differentHistories(views) ?? [...foreignPeers(facts), ...forcedOut(facts)]
+    );
   },
 };
 
@@ -33,6 +36,19 @@ function foreignPeers(facts: ClusterFacts): Finding[] {
       "the other cluster. If the other cluster is obsolete, stop its members.";
     return [{ severity: "fault", what, remedy }];
   });
+}
+
+/** A cluster that was forced to one member also looks healthy from within. */
+function forcedOut({ members }: ClusterFacts): Finding[] {
+  const ids = members[0]?.report?.forcedOutIds ?? [];
+  if (members.length > 1 || ids.length === 0) return [];
+  const what =
+    `${nameOf(members[0]!)} became the only member through --force-new-cluster or a quorum recovery, which ` +
+    `removed members that were still running (${ids.map(hexId).join(", ")}). They may have writes that it lacks.`;
+  const remedy =
+    "Remove --force-new-cluster from its settings if it is there. Save any writes that you need from " +
+    "the other members' data directories, and then add those members again with empty ones.";
+  return [{ severity: "risk", what, remedy }];
 }
 
 function differentIds(views: readonly EndpointView[]): Finding[] | null {

@@ -24,6 +24,11 @@ const NO_ROOM: ReadonlyMap<number, string> = new Map([
   [28, "ENOSPC"],
   [122, "EDQUOT"],
 ]);
+/** Limits that apply although the disk has free space. */
+const LIMIT_TEXTS: Readonly<Record<string, string>> = {
+  EDQUOT: ": disk quota exceeded",
+  EFBIG: ": file size limit exceeded (ulimit -f)",
+};
 const WRITE_BUFFERS_MAX = 512; // below IOV_MAX (1024) on every system
 
 function wrap(operation: string, path: string, cause: unknown): DiskError {
@@ -337,7 +342,7 @@ class BunDiskFile implements DiskFile {
           "preallocate",
           this.path,
           code,
-          `not enough space for ${sizeBytes} bytes`,
+          `not enough space for ${sizeBytes} bytes${LIMIT_TEXTS[code] ?? ""}`,
         );
       }
       // There is no fallocate here, so zeros are written.

@@ -120,6 +120,10 @@ export function ownAnswer(
       fileProblem,
       corruption: sample.corruption,
       divergedIds: [...sample.divergedIds],
+      forcedOutIds:
+        config["force-new-cluster"] && transport instanceof SocketPeerTransport
+          ? transport.dismissedAtStart()
+          : [],
       peerProblems: peerProblemsOf({ member, config, transport }),
       diskFreeBytes: sample.diskFreeBytes,
       stalledSeconds: sample.diskStalledSeconds,

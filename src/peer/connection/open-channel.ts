@@ -168,7 +168,7 @@ function refused(
   // Other servers, such as etcd, do not know the path, or ignore the upgrade.
   const isForeign = (head.status === 404 || head.status < 400) && field("x-server-from") === "";
   const cause = isForeign ? `${NOT_A_MEMBER}: ` : "";
-  const reason = `${url}: ${cause}${head.status} ${body}`;
+  const reason = `${url}: ${cause}${head.status} ${body.startsWith("<") ? "with a web page" : body}`;
   return new ChannelFailure(reason, isRemoved ? "removed" : "refused");
 }
 

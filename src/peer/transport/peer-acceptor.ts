@@ -82,6 +82,8 @@ const FOREIGN_CLUSTER_MS = 10_000;
 const FOREIGN_CLUSTERS_MAX = 8;
 
 export class PeerAcceptor implements ChannelOwner {
+  /** When each removed member was first told of its removal. */
+  readonly dismissedMs = new Map<bigint, number>();
   readonly #host: AcceptorHost;
   /**
    * Connections by member, the oldest first. A member that dials makes several attempts and uses
@@ -118,6 +120,9 @@ export class PeerAcceptor implements ChannelOwner {
       this.#foreignClusters.set(hello.clusterId, this.#host.services.options.clock.monotonicMs());
     }
     const refusal = this.#refusalOf(hello);
+    if (refusal?.status === 410 && !this.dismissedMs.has(hello.from)) {
+      this.dismissedMs.set(hello.from, this.#host.services.options.clock.monotonicMs());
+    }
     if (refusal !== null) {
       this.#refuse(request, hello, socket, refusal.status, refusal.cause);
       return;

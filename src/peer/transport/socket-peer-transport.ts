@@ -77,6 +77,8 @@ export interface SocketPeerTransportOptions {
 /** Interval at which the deadlines of waiting requests are checked. */
 const DEADLINE_CHECK_MS = 50;
 const TRANSFER_ID_BYTES = 16;
+/** A running member dials a peer within this time after the peer has started. */
+const REDIAL_MS_MAX = 5000;
 
 export class SocketPeerTransport implements PeerTransport, PeerServices, AcceptorHost {
   readonly options: PeerParts;
@@ -94,6 +96,7 @@ export class SocketPeerTransport implements PeerTransport, PeerServices, Accepto
   readonly #dones = new WeakMap<SnapshotSending, (arrived: boolean) => void>();
   #identity: { readonly memberId: bigint; readonly clusterId: bigint } | null = null;
   #events: PeerEvents | null = null;
+  #startedMs = 0;
   #isStopped = false;
   #removed: ReadonlySet<bigint> = new Set();
   #wasToldRemoved = false;
@@ -150,6 +153,7 @@ export class SocketPeerTransport implements PeerTransport, PeerServices, Accepto
     this.#events = events;
     this.#table.connect();
     const { clock, limits } = this.options;
+    this.#startedMs = clock.monotonicMs();
     this.#checkTimer = every(clock, limits.checkIntervalMs, () => this.#check());
   }
 
@@ -244,6 +248,12 @@ export class SocketPeerTransport implements PeerTransport, PeerServices, Accepto
   /** Returns the IDs of the other clusters whose members have recently tried to connect. */
   foreignClusterIds(): bigint[] {
     return this.#acceptor.foreignClusterIds();
+  }
+
+  /** Returns the removed members that dialed right after the start, and so had been running all along. */
+  dismissedAtStart(): bigint[] {
+    const untilMs = this.#startedMs + REDIAL_MS_MAX;
+    return [...this.#acceptor.dismissedMs].filter(([, atMs]) => atMs < untilMs).map(([id]) => id);
   }
 
   shortestElectionTimeoutMs(): number {

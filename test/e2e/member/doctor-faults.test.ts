@@ -281,6 +281,14 @@ const FAULTS = {
     cause: /^(FOLLOWER, OTHER|OTHER, FOLLOWER) advertise the same client URL/,
     also: /^FOLLOWER is running, but was not checked directly/,
   },
+  "a member restarts with a leftover --force-new-cluster": {
+    async inject(scene) {
+      await scene.restart(scene.leader, "--force-new-cluster");
+      scene.onHeal(() => scene.restart(scene.leader));
+    },
+    cause: /^LEADER became the only member through --force-new-cluster/,
+    seenBy: { follower: null, other: null },
+  },
   "one member has a much smaller quota": {
     async inject(scene) {
       await scene.restart(scene.follower, "--quota-backend-bytes=2000000");

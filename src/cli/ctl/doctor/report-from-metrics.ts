@@ -64,6 +64,7 @@ export function reportOf(
     fileProblem: UNKNOWN,
     corruption: status.errors.find((text) => text.includes("corrupt database file")) ?? null,
     divergedIds: [...divergedIdsOf(status.errors)],
+    forcedOutIds: UNKNOWN,
     peerProblems: own?.peerProblems,
     links: UNKNOWN,
     snapshotTransfers: UNKNOWN,
