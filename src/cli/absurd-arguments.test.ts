@@ -8,6 +8,7 @@ import { type FakeCall, FakeMember } from "../client/testing/fake-member.ts";
 import { BunClock, BunDisk, newBunDigest } from "../io/bun/index.ts";
 import type { RootLogger } from "../io/bun/log/index.ts";
 import { silentLogger, type Timer } from "../io/index.ts";
+import { isTried } from "../io/testing/test-seed.ts";
 import { makeConfig } from "../member/settings/config.ts";
 import { ConfigProblem } from "../member/settings/config-problem.ts";
 import { FLAGS } from "../member/settings/flag-table.ts";
@@ -93,7 +94,7 @@ async function* noInput(): AsyncGenerator<string, void, void> {}
 
 const CONTROL = controlProgram("3.7");
 const timeouts = ["--dial-timeout=300ms", "--command-timeout=300ms"];
-const controlInvocations = invocations(CONTROL.root, []);
+const controlInvocations = invocations(CONTROL.root, []).filter((_, index) => isTried(index));
 
 test("etcdctl with absurd arguments, to a member that refuses everything", async () => {
   const member = await FakeMember.start((_name, _request, call) => call.finish(REFUSED, "no"));

@@ -2,23 +2,22 @@
 // that length; cluster-faults.ts goes on for as long as wanted.
 
 import { expect, test } from "bun:test";
-import { runs, testSeed, testShare } from "../../src/io/testing/test-seed.ts";
+import { runs, testSeed } from "../../src/io/testing/test-seed.ts";
 import { faultRound, snapshotFlags } from "../support/cluster/fault-round.ts";
 import type { FaultName } from "../support/cluster/faults.ts";
 import { TEST_MS } from "../support/limits.ts";
+import { hasLongTests } from "../support/long-test.ts";
 import { serverCommand } from "../support/reference-etcd.ts";
 
 const seconds = Number(process.env.CAIRN_CLUSTER_FAULT_SECONDS ?? 0);
-const all: readonly FaultName[] = [
+const fixed: readonly FaultName[] = [
   "kill leader",
   "cut leader away",
   "pause leader",
   "rolling restart",
 ];
-/** CI tries all of them. */
-const fixed = testShare === 1 ? all : all.slice(0, 2);
 
-test(
+test.skipIf(!hasLongTests && seconds === 0)(
   "three processes keep their word through kills, cuts, pauses and a rolling restart",
   async () => {
     const result = await faultRound({

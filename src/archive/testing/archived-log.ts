@@ -80,7 +80,8 @@ export class ArchivedLog {
   async advance(ms: number): Promise<void> {
     const untilMs = this.clock.monotonicMs() + ms;
     do {
-      for (let i = 0; i < 12; i++) await setImmediate();
+      // The store and the tools wait only for promises and for this clock, so one turn is enough.
+      await setImmediate();
     } while (this.clock.runNext(untilMs));
   }
 }

@@ -141,30 +141,33 @@ test.concurrent("a member that lost its machine comes back from its archive, as 
   expect(damaged.stdout).toContain(`${timeline}/base/${base} is truncated`);
 });
 
-test.concurrent("a member with an empty disk goes on from the archive, and the one before ends", async () => {
-  const place = newDirectory();
-  const flags = [`--archive=file://${join(place, "archive")}`, "--archive-interval=200ms"];
-  const first = await startMember(join(place, "first"), ...flags);
-  await etcdctl(first.endpoint, "put", "key", "1");
-  await settle(first.endpoint);
-  const second = await startMember(join(place, "second"), ...flags);
-  expect(await etcdctl(second.endpoint, "get", "key")).toBe("key\n1\n");
-  // The first one learns of it before its next write if it was idle for long enough, or else right after it.
-  await run(...cairnCommand("ctl"), `--endpoints=${first.endpoint}`, "put", "key", "lost");
-  expect((await first.member.ended).code).toBe(1);
-  expect(first.member.log()).toContain("took over this cluster at");
-  expect(await etcdctl(second.endpoint, "get", "key")).toBe("key\n1\n");
-  second.member.signal("SIGTERM");
-  await second.member.ended;
-  // Everything was archived when it stopped, so no revision is skipped.
-  const third = await startMember(join(place, "third"), ...flags);
-  const revisions = [second, third].map(({ member }) =>
-    /"restored the cluster","revision":(\d+)/.exec(member.log()),
-  );
-  expect(revisions[1]![1]).toBe(revisions[0]![1]);
-  third.member.signal("SIGKILL");
-  await third.member.ended;
-});
+concurrentLongTest(
+  "a member with an empty disk goes on from the archive, and the one before ends",
+  async () => {
+    const place = newDirectory();
+    const flags = [`--archive=file://${join(place, "archive")}`, "--archive-interval=200ms"];
+    const first = await startMember(join(place, "first"), ...flags);
+    await etcdctl(first.endpoint, "put", "key", "1");
+    await settle(first.endpoint);
+    const second = await startMember(join(place, "second"), ...flags);
+    expect(await etcdctl(second.endpoint, "get", "key")).toBe("key\n1\n");
+    // The first one learns of it before its next write if it was idle for long enough, or else right after it.
+    await run(...cairnCommand("ctl"), `--endpoints=${first.endpoint}`, "put", "key", "lost");
+    expect((await first.member.ended).code).toBe(1);
+    expect(first.member.log()).toContain("took over this cluster at");
+    expect(await etcdctl(second.endpoint, "get", "key")).toBe("key\n1\n");
+    second.member.signal("SIGTERM");
+    await second.member.ended;
+    // Everything was archived when it stopped, so no revision is skipped.
+    const third = await startMember(join(place, "third"), ...flags);
+    const revisions = [second, third].map(({ member }) =>
+      /"restored the cluster","revision":(\d+)/.exec(member.log()),
+    );
+    expect(revisions[1]![1]).toBe(revisions[0]![1]);
+    third.member.signal("SIGKILL");
+    await third.member.ended;
+  },
+);
 
 concurrentLongTest(
   "no revision is given out twice, although machines vanish before their first writes are archived",

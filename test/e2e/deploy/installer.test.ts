@@ -19,6 +19,7 @@ import { readEnvironment } from "../../../src/cli/member/read-environment.ts";
 import { makeConfig } from "../../../src/member/settings/config.ts";
 import { ConfigProblem } from "../../../src/member/settings/config-problem.ts";
 import { noGivenFlags } from "../../../src/member/settings/given-flags.ts";
+import { longTest } from "../../support/long-test.ts";
 import { repositoryDirectory } from "../../support/reference.ts";
 
 const work = mkdtempSync(join(tmpdir(), "cairn-install-"));
@@ -217,7 +218,7 @@ test("--move-old-data leaves the data alone if the lines are for another machine
   expect(existsSync(data)).toBe(true);
 });
 
-test("a new machine can start from a copy of another member's settings", () => {
+longTest("a new machine can start from a copy of another member's settings", () => {
   const machine = emptyMachine();
   const other = emptyMachine();
   other.install(["m4=10.0.0.1", "--name", "m4"]);
@@ -240,16 +241,19 @@ test.each([
   expect(command).toEndWith(" etcdctl endpoint health");
 });
 
-test("a second run keeps configuration and certificates, and needs neither list nor certificates", () => {
-  const machine = emptyMachine();
-  machine.install(OWN);
-  const conf = machine.read("etcd.conf");
-  writeFileSync(join(machine.root, "etc", "etcd", "ssl", "peer.crt"), "renewed");
-  expect(machine.install(OWN).code).toBe(0);
-  expect(machine.install(["--certs", "nowhere"]).code).toBe(0);
-  expect(machine.read("ssl", "peer.crt")).toBe("renewed");
-  expect(machine.read("etcd.conf")).toBe(conf);
-});
+longTest(
+  "a second run keeps configuration and certificates, and needs neither list nor certificates",
+  () => {
+    const machine = emptyMachine();
+    machine.install(OWN);
+    const conf = machine.read("etcd.conf");
+    writeFileSync(join(machine.root, "etc", "etcd", "ssl", "peer.crt"), "renewed");
+    expect(machine.install(OWN).code).toBe(0);
+    expect(machine.install(["--certs", "nowhere"]).code).toBe(0);
+    expect(machine.read("ssl", "peer.crt")).toBe("renewed");
+    expect(machine.read("etcd.conf")).toBe(conf);
+  },
+);
 
 test("the key of the authority is noticed where certificates are taken from", () => {
   writeFileSync(join(certificates, "ca.key"), "secret");

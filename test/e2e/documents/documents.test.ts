@@ -2,12 +2,15 @@
 // A page that follows another one starts in the state that the other one leaves.
 
 import { expect, test } from "bun:test";
-import { isChosen } from "../../support/long-test.ts";
+import { hasLongTests } from "../../support/long-test.ts";
 import { referenceDirectory } from "../../support/reference.ts";
 import { allCommandBlocks } from "./command-blocks.ts";
 import { comparableOutput } from "./comparable-output.ts";
 import { PAGES, stepOf } from "./steps.ts";
 import { missingForTerminals, UserTerminal } from "./user-terminal.ts";
+
+/** The other pages are long tests. */
+const QUICK_PAGE = "docs/guides/http.md";
 
 const blocks = allCommandBlocks();
 const blocksHere = blocks.filter((block) => stepOf(block).elsewhere === undefined);
@@ -65,7 +68,7 @@ for (const last of lastPages) {
   const why =
     needsReference && referenceDirectory() === null ? "the reference etcd is not here" : missing;
   const name = `the commands of ${order.join(", then ")} work${why && ` (skipped: ${why})`}`;
-  test.concurrent.skipIf(why !== "" || !isChosen(last))(name, async () => {
+  test.concurrent.skipIf(why !== "" || !(hasLongTests || last === QUICK_PAGE))(name, async () => {
     const terminal = new UserTerminal();
     try {
       for (const page of order) {

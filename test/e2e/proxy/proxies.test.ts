@@ -115,7 +115,7 @@ describeWithReference("grpc-proxy", () => {
 });
 
 describe("no event is lost", () => {
-  test("when connections between grpc-proxy and member break", async () => {
+  longTest("when connections between grpc-proxy and member break", async () => {
     const cut = async (): Promise<TcpProxy> => {
       const [host, port] = member.endpoint.split(":") as [string, string];
       const targets = [{ host, port: Number(port) }];

@@ -48,7 +48,7 @@ function damaged(
 }
 
 test("kvModel accepts good runs, in a few steps per operation", () => {
-  for (let seed = 1; seed <= 20; seed++) {
+  for (let seed = 1; seed <= countOf(20); seed++) {
     const { entries, history } = sampleRun({ seed });
     expect(search(entries).kind).toBe("ok");
     expect(search(resolveUnknown(entries, history), { history }).kind).toBe("ok");
@@ -140,7 +140,7 @@ const damages: Record<string, (entries: readonly KvEntry[]) => KvEntry[]> = {
 
 for (const [name, damage] of Object.entries(damages)) {
   test(`kvModel rejects ${name}`, () => {
-    for (let seed = 1; seed <= 10; seed++) {
+    for (let seed = 1; seed <= countOf(10); seed++) {
       const { entries, history } = sampleRun({ seed, lost: 0.02 });
       const broken = damage(entries);
       const options = { history };
@@ -203,7 +203,7 @@ test("kvModel starts a window at a later state", () => {
 });
 
 test("perKey accepts good runs, and rejects what single keys show", () => {
-  for (let seed = 1; seed <= 20; seed++) {
+  for (let seed = 1; seed <= countOf(20); seed++) {
     const { entries } = sampleRun({ seed });
     expect(checkLinearizable(perKey(entries), keyModel).kind).toBe("ok");
   }

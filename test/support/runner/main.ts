@@ -7,6 +7,7 @@
 import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { availableParallelism, tmpdir } from "node:os";
 import { join } from "node:path";
+import { testShare } from "../../../src/io/testing/test-seed.ts";
 import { WORKERS_MAX } from "../cluster/ports.ts";
 import { TEST_MS } from "../limits.ts";
 import { repositoryDirectory } from "../reference.ts";
@@ -16,6 +17,7 @@ import { parseReport, type TestResult } from "./report.ts";
 
 const args = process.argv.slice(2);
 const isComplete = args.includes("--complete");
+const isQuick = !isComplete && testShare < 1;
 const onlyPhase = args.find((arg) => arg.startsWith("--phase="))?.slice("--phase=".length);
 const rest = args.filter((arg) => arg !== "--complete" && !arg.startsWith("--phase="));
 const firstFlag = rest.findIndex((arg) => arg.startsWith("-"));
@@ -49,11 +51,13 @@ async function runFiles(phase: string, files: readonly string[]): Promise<void> 
   // Simulations and soak tests are slow and sort last. They start first, so that no core is idle at the end.
   const estimates = files.map((file) => [file, /^test\/(simulation|soak)\//.test(file) ? 1000 : 1]);
   writeFileSync(timings, JSON.stringify({ version: 1, files: Object.fromEntries(estimates) }));
-  // Some unit tests wait for a socket, and a spare worker uses that time.
-  const workerCount = availableParallelism() + (phase === "deterministic" ? 1 : 0);
+  const isDeterministic = phase === "deterministic";
+  // A spare worker uses the time in which tests wait. Long tests of processes need their cores for real timeouts.
+  const workerCount = availableParallelism() + (isDeterministic || isQuick ? 1 : 0);
   await bun(
     "test",
     "--env-file=test/support/runtime.env",
+    ...(isDeterministic && isQuick ? ["--env-file=test/support/quick-runtime.env"] : []),
     `--parallel=${Math.min(workerCount, WORKERS_MAX)}`,
     "--no-isolate",
     // Concurrent tests of one file each start their own members.

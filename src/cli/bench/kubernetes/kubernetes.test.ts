@@ -2,7 +2,7 @@
 
 import { afterAll, beforeAll, expect, test } from "bun:test";
 import { cairnCommand } from "../../../../test/support/cairn-command.ts";
-import { describeLongWithReference } from "../../../../test/support/long-test.ts";
+import { describeLongWithReference, longTest } from "../../../../test/support/long-test.ts";
 import { type Member, startMember } from "../../../../test/support/reference-etcd.ts";
 import { until } from "../../../../test/support/until.ts";
 import { EMPTY_BYTES, rangeOfPrefix, utf8, utf8Text } from "../../../base/bytes.ts";
@@ -38,7 +38,7 @@ async function readKeys(): Promise<{ keys: string[]; revision: number }> {
   return { keys: kvs.map(({ key }) => utf8Text(key)), revision: header!.revision };
 }
 
-test("a run delivers every write to three watchers, and leaves no keys", async () => {
+longTest("a run delivers every write to three watchers, and leaves no keys", async () => {
   const { code, out, err } = await startBench(
     ...["--nodes", "20", "--duration", "1s", "--pod-lifetime", "1m", "--list-interval", "1s"],
     ...["--compact-interval", "1s", "--json"],

@@ -16,6 +16,7 @@ export interface Entry {
   readonly index: number;
   readonly term: number;
   readonly members: readonly Member[];
+  readonly voterIds: readonly number[];
   readonly removedIds: readonly number[];
   readonly revision: number;
   readonly isRestored: boolean;
@@ -41,6 +42,7 @@ const entries: Entry[] = [
     index: 0,
     term: 0,
     members: [],
+    voterIds: [],
     removedIds: [],
     revision: 0,
     isRestored: false,
@@ -67,6 +69,7 @@ export function append(parent: Log, term: number, change: Change): Log {
     index: before.index + 1,
     term,
     members,
+    voterIds: members.flatMap(({ id, isLearner }) => (isLearner ? [] : id)),
     removedIds: [...before.removedIds, ...removed.map(({ id }) => id)],
     revision: before.revision + revisions,
     isRestored: before.isRestored || kind === "restore",
@@ -97,6 +100,6 @@ export function lists(log: Log, id: number): boolean {
   return last(log).members.some((member) => member.id === id);
 }
 
-export function votersOf(log: Log): number[] {
-  return last(log).members.flatMap(({ id, isLearner }) => (isLearner ? [] : id));
+export function votersOf(log: Log): readonly number[] {
+  return last(log).voterIds;
 }

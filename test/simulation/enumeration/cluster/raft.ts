@@ -1,28 +1,37 @@
 /** Raft without messages. A member leads whenever it could win an election, and commits in one step. */
 import { checkAcknowledgement, checkCommit } from "./checks.ts";
 import { append, type Change, contains, EMPTY, last, lists, votersOf } from "./log.ts";
-import { isRunning, type Machine, runningPeers, type State } from "./state.ts";
+import { canReach, isRunning, type Machine, type State } from "./state.ts";
 
-/** Returns the peers that accept the messages of a member. */
-export function followersOf(state: State, machine: Machine): Machine[] {
+/** Returns whether a peer accepts the messages of a member. */
+function accepts(state: State, peer: Machine, machine: Machine): boolean {
   const { id, clusterId, log } = machine.disk!;
-  return runningPeers(state, machine).filter(
-    ({ disk }) =>
-      disk!.clusterId === clusterId &&
-      disk!.id !== id &&
-      lists(log, disk!.id) &&
-      !last(disk!.commit).removedIds.includes(id),
+  const { disk } = peer;
+  return (
+    disk !== null &&
+    disk.id !== id &&
+    disk.clusterId === clusterId &&
+    canReach(state, machine, peer) &&
+    lists(log, disk.id) &&
+    !last(disk.commit).removedIds.includes(id)
   );
+}
+
+export function followersOf(state: State, machine: Machine): Machine[] {
+  return state.machines.filter((peer) => accepts(state, peer, machine));
 }
 
 function canWin(state: State, machine: Machine): boolean {
   if (!isRunning(machine) || machine.process!.isSuspended) return false;
   const { id, log } = machine.disk!;
   const voters = votersOf(log);
-  const votes = followersOf(state, machine).filter(
-    ({ disk }) => voters.includes(disk!.id) && last(disk!.log).term <= last(log).term,
-  );
-  return voters.includes(id) && 2 * (votes.length + 1) > voters.length;
+  if (!voters.includes(id)) return false;
+  let votes = 1;
+  for (const peer of state.machines) {
+    if (!accepts(state, peer, machine)) continue;
+    if (voters.includes(peer.disk!.id) && last(peer.disk!.log).term <= last(log).term) votes++;
+  }
+  return 2 * votes > voters.length;
 }
 
 export function leadersOf(state: State): Machine[] {
@@ -32,21 +41,17 @@ export function leadersOf(state: State): Machine[] {
   const leaders: Machine[] = [];
   for (const candidate of candidates.sort((one, other) => rankOf(other) - rankOf(one))) {
     // A new member follows the leader that reaches it first.
-    const group = [
-      candidate,
-      ...followersOf(state, candidate).filter(({ disk }) => disk!.log !== EMPTY),
-    ];
+    const isInGroup = (each: Machine) =>
+      each === candidate || (accepts(state, each, candidate) && each.disk!.log !== EMPTY);
     const isTaken = (leader: Machine) =>
-      followersOf(state, leader).some((each) => group.includes(each));
+      state.machines.some((each) => accepts(state, each, leader) && isInGroup(each));
     if (!leaders.some(isTaken)) leaders.push(candidate);
   }
   return leaders;
 }
 
 export function leaderOf(state: State, machine: Machine): Machine | undefined {
-  return leadersOf(state).find(
-    (leader) => leader === machine || followersOf(state, leader).includes(machine),
-  );
+  return leadersOf(state).find((leader) => leader === machine || accepts(state, machine, leader));
 }
 
 export function hasLeader(state: State, machine: Machine): boolean {
