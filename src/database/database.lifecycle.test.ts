@@ -363,3 +363,20 @@ test("the hash skips a top-level row that is no bucket", () => {
   write.commitNow();
   expect(hashOf(openTestDatabase(disk))).toBe(before);
 });
+
+test("a defragmentation commits even without changes, and waits for that commit", () => {
+  const { database, settle } = setup();
+  const { transactionId } = database.openSnapshot().transaction;
+  const defragmentation = database.beginDefragmentation();
+  for (let i = 0; i < 3; i++) expect(withBudget(400, () => defragmentation.step())).toBe("waiting");
+  settle();
+  expect(database.openSnapshot().transaction.transactionId).toBe(transactionId + 1);
+});
+
+test("a defragmentation waits for the spill of an entry that has finished", () => {
+  const { database } = setup();
+  database.holdCommits();
+  database.spill(() => {});
+  database.releaseCommits();
+  expect(withBudget(0, () => database.beginDefragmentation().step())).toBe("waiting");
+});

@@ -19,7 +19,7 @@ function stepsOf({ gains = [], releases = 0, hasManyChangedPages = false }) {
     pageBytes: 4096,
     sizeBytes: () => pages * 4096,
     inUseBytes: () => 100 * 4096,
-    isCommitting: () => false,
+    isSpilling: () => false,
     hasManyChangedPages: () => hasManyChangedPages,
     hasPagesToRelease: () => releases-- > 0,
     writer: () => ({ tree }),
