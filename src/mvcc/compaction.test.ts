@@ -41,7 +41,10 @@ test.each([
       .reduce((crc, name) => crc32c(rows.get(name), crc), crc32c(utf8("key")));
     const expected = { hash, compactRevision: previousRevision, hashRevision: revision };
     expect(hashAt(store, revision)).toEqual(expected);
+    store.scheduleCompaction(revision);
+    const unswept = hashAt(store, revision);
     const result = compact(revision);
+    expect(hashAt(store, revision)).toEqual(unswept);
     const left = [...rowsOf(database).keys()];
     expect(left.filter((name) => name < revision + 1).join(" ")).toBe(kept);
     expect(result).toEqual({
@@ -166,3 +169,10 @@ test.each(["sweep", "load"])(
     expect(before - store.indexBytes()).toBe(2 ** 20);
   },
 );
+
+test("a sweep whose own revision is not durable yet commits it first", () => {
+  const { database, put, compact } = newTestStore();
+  put("a");
+  database.commitNow();
+  expect(compact(put(["a", "a"]))).toMatchObject({ removedRows: 2, keptRows: 1 });
+});

@@ -34,6 +34,9 @@ function filled() {
   return { database, store, first, since: store.revision() };
 }
 
+/** No test changes its database after the first `openWith`. */
+const scannedStates = new WeakMap();
+
 /** Opens a store with this file, and holds it against one made of all rows. */
 function openWith(database: Database, bytes: Uint8Array) {
   const reasons: string[] = [];
@@ -49,7 +52,8 @@ function openWith(database: Database, bytes: Uint8Array) {
     return { store, state: { contents, index, leases: leases.sort(), count: store.keyCount() } };
   };
   const opened = found({ checkpoint, onCheckpointIgnored });
-  expect(opened.state).toEqual(found({}).state);
+  if (!scannedStates.has(database)) scannedStates.set(database, found({}).state);
+  expect(opened.state).toEqual(scannedStates.get(database));
   return { revision: opened.store.checkpointRevision(), reasons };
 }
 

@@ -111,3 +111,21 @@ test.each([
   // No key was marked as deleted.
   expect(() => tree.check()).toThrow("living mark");
 });
+
+test("an inner node that becomes too small takes children from a full neighbor", () => {
+  const tree = new KeyTree(entries, keys);
+  tree.fill(7920, upTo(7920).filter(entries.isTombstone));
+  for (const id of upTo(3200)) tree.remove(id);
+  check(tree);
+  expect(tree.idAtRank(0)).toBe(3202);
+});
+
+test("a tree that grows and shrinks again and again reuses its nodes", () => {
+  const tree = new KeyTree({ ...entries, isTombstone: () => false }, keys);
+  for (let round = 0; round < 130; round++) {
+    while (tree.count() < 126) tree.insert(tree.count() + 1, tree.count() + 1);
+    tree.remove(126);
+  }
+  check(tree);
+  expect(tree.allocatedBytes()).toBe(65_536);
+});

@@ -94,3 +94,14 @@ test.each([
     }
   }
 });
+
+test("waiting revisions that must be read from history keep their oldest pin", () => {
+  const fixture = start();
+  const sink = fixture.watch(...PREVIOUS);
+  fixture.stall();
+  fixture.write("a");
+  fixture.source.compact(3);
+  fixture.write("a", 1, FROM_HISTORY);
+  fixture.run();
+  expect([sink.seen, sink.bytes, fixture.source.pinCount]).toEqual([["2@4"], 2 * WHOLE, 0]);
+});

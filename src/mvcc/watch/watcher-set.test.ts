@@ -147,3 +147,15 @@ test("a large revision is offered again if it was not sent, but not to a cancele
   expect(deliverLarge.mock.calls.map((call) => call[2])).toEqual([2, 2]);
   expect(fixture.hub.statistics()).toMatchObject({ slowWatchers: 0, eventsTotal: 0 });
 });
+
+test("a revision that is written at any step of a catch-up arrives without a further write", () => {
+  for (let steps = 0; steps < 12; steps++) {
+    const fixture = new WatchFixture();
+    fixture.write("a");
+    const sink = fixture.watch("a", "", { startRevision: 2 });
+    for (let i = 0; i < steps; i++) fixture.hub.pump(0.1);
+    fixture.write("a");
+    fixture.run();
+    expect([sink.bytes, sink.set.progressRevision()]).toEqual([10, 3]);
+  }
+});

@@ -22,7 +22,7 @@ import { runSteps } from "../../base/budget.ts";
 import { EMPTY_BYTES, prefixRangeEnd, utf8, utf8Text } from "../../base/bytes.ts";
 import { SeededRandom } from "../../io/testing/seeded-random.ts";
 import { SimClock } from "../../io/testing/sim-clock.ts";
-import { forEachSeed } from "../../io/testing/test-seed.ts";
+import { forEachSeed, runs } from "../../io/testing/test-seed.ts";
 import { withBudget } from "../../io/testing/with-budget.ts";
 import { newTestStore, numbered } from "../../mvcc/testing/test-store.ts";
 import { commandText } from "../../state/machine/index.ts";
@@ -268,7 +268,7 @@ test("quotas that make no sense, or are too many, are refused", () => {
 test("through leases that end, restarts and full prefixes, totals stay right and below the limit", () => {
   const PREFIXES = ["/a", "/a/", "/b/"];
   const KEYS = ["/a", "/a/1", "/a/2", "/a/3", "/b/1", "/b/2", "/c"];
-  forEachSeed(6, (seed) => {
+  forEachSeed(runs(12), (seed) => {
     const random = new SeededRandom(seed);
     const world = new QuotaWorld().start();
     let leases = 0n;
