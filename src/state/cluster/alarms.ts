@@ -54,9 +54,11 @@ export class Alarms {
     this.#latestType = Math.max(0, ...this.#active.map(({ type }) => type));
   }
 
-  /** Lists alarms of one type, or all of them for type 0. */
+  /** Lists alarms of one type, or all of them for type 0. The order is the same on every member. */
   list(type = 0): Alarm[] {
-    return type === 0 ? [...this.#active] : this.#active.filter((alarm) => alarm.type === type);
+    return this.#active
+      .filter((alarm) => type === 0 || alarm.type === type)
+      .sort((a, b) => a.type - b.type || Number(a.memberId - b.memberId));
   }
 
   isActive(type: number): boolean {
