@@ -18,6 +18,8 @@ export interface LogSource {
   readonly wasMember?: ((id: bigint) => boolean) | undefined;
   /** Returns the last committed index. */
   committed(): number;
+  /** Returns whether a restore may be among the entries up to `index` that are about to be applied. */
+  isRestoring?(index: number): boolean;
   /** Newest applied entry, and the revision after it. */
   applied(): { readonly index: number; readonly revision: number };
   /** Returns the last applied entry by which a client changed a key; 0 if none is known. */

@@ -1,4 +1,5 @@
 /** The steps in which a leader archives its log, and in which a follower finds out how far the archive is. */
+import { pause } from "../../io/index.ts";
 import { hasDatabase } from "../timeline/find-moment.ts";
 import type { ArchiverParts, Stop } from "./archiver-parts.ts";
 import { isHeld } from "./fence.ts";
@@ -9,6 +10,7 @@ import { isAuditedSince } from "./stop-progress.ts";
 const ENTRIES_PER_CHECK = 10_000;
 /** Time for which a leader that stops waits for other members to archive the entries that it lacks. */
 const GAP_GRACE_MS = 2000;
+const RESTORE_POLL_MS = 20;
 
 export class LogSteps {
   readonly #parts: ArchiverParts;
@@ -38,6 +40,9 @@ export class LogSteps {
     this.#isPrepared = true;
     if (writer.position === null) await this.#acquire();
     const target = Math.min(source.committed(), this.#lastIndexToWrite());
+    // The mark of a restore's entry needs the revision that applying it produces.
+    while (source.isRestoring?.(target) && state.stop === null && !state.isOver)
+      await pause(options.clock, RESTORE_POLL_MS);
     while (!state.isOver && !ownership.isYielding()) {
       const isRequired = state.isObjectRequired;
       // A base waits for the log up to its last entry, which was applied already.

@@ -60,6 +60,11 @@ export class RestoreApplier {
     this.#parts = parts;
   }
 
+  /** Whether the entry of a restore is being applied. Unlike `isWaiting`, it stays true between two steps. */
+  get isActive(): boolean {
+    return this.isWaiting || this.#installation !== null;
+  }
+
   /** Returns false if the entry must be applied again once `isWaiting` is false. */
   apply(entry: Entry, request: RestoreRequest): boolean {
     const { log, commit, clock, logger, reply } = this.#parts;

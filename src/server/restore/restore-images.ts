@@ -65,6 +65,10 @@ export class RestoreImages {
     }
   }
 
+  hasLoaded(): boolean {
+    return this.#loaded !== null;
+  }
+
   loaded(id: string): LoadedImage | null {
     return this.#loaded?.id === id ? this.#loaded : null;
   }

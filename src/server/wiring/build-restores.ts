@@ -21,7 +21,7 @@ export function buildRestores(options: MemberOptions, built: BuiltParts, parts: 
       if ((await new Promise((resolve) => built.reads.wait(resolve))) === null) return true;
       // On a slow disk, the syncs of a restore take longer than a read may wait.
       const hasWaited = clock.monotonicMs() - startMs >= options.electionTimeoutMs;
-      if (!hasWaited || !built.restoreApplier.isWaiting) return false;
+      if (!hasWaited || !built.restoreApplier.isActive) return false;
     }
   };
   const restores = new RestoreCoordinator({
@@ -49,7 +49,7 @@ export function buildRestores(options: MemberOptions, built: BuiltParts, parts: 
     catchUp,
     flushOwnArchive: async () => {
       // The coordinator may have applied the restore before the leader, whose syncs would use up the flush's time.
-      if (built.restoreApplier.isWaiting) await catchUp();
+      if (built.restoreApplier.isActive) await catchUp();
       return (await built.fence.splitGuard?.flushArchive()) ?? false;
     },
   });

@@ -174,6 +174,12 @@ export class StateFeed {
     return this.#core.node.commit();
   }
 
+  isRestoring(index: number): boolean {
+    const { restoreApplier, restoreImages, corruption, fence, node } = this.#core;
+    if (!restoreApplier.isActive && !restoreImages.hasLoaded()) return false;
+    return corruption.cause === null && node.appliedIndex() < Math.min(index, fence.applyLimit());
+  }
+
   /** Whether this member is the whole cluster. A removed member is not, even if only one member remains. */
   isAlone(): boolean {
     const { membership, storage } = this.#core.state;
