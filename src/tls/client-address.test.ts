@@ -45,6 +45,7 @@ test.each([
     "DNS:m2.example, DNS:m3.example, IP Address:10.0.0.2",
     'tls: "10.0.0.1" does not match any of DNSNames ["m2.example" "m3.example"]',
   ],
+  ["DNS:silent", 'tls: "10.0.0.1" does not match any of DNSNames ["silent"]'],
   ["DNS:*.example", null],
   ["DNS:*.m1.example", null],
   ["DNS:*.other", 'tls: "10.0.0.1" does not match any of DNSNames ["*.other"]'],
@@ -55,6 +56,7 @@ test.each([
 test("an address in IPv6 form, and none", async () => {
   expect(await check("IP Address:10.0.0.1", "::ffff:10.0.0.1")).toBeNull();
   expect(await check("IP Address:10.0.0.1", "")).toContain("x509");
+  expect(await check("IP Address:110.0.0.1", "1::ffff:10.0.0.1")).toContain("x509");
   expect(await addressProblem(null, "10.0.0.1", [], names)).toBeNull();
 });
 

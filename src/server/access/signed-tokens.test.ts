@@ -41,7 +41,9 @@ function open(ttlMs = 600_000) {
 describe("SignedTokens", () => {
   test("a token says whose it is until it expires, and its signature is checked once a minute", () => {
     const { clock, signer, tokens, tokenOf } = open();
+    clock.advance(100_000);
     const token = tokenOf("ann");
+    expect(tokens.isRevoked(token, 6)).toBe(false);
     for (let i = 0; i < 100; i++) expect(tokens.identityOf(token)).toEqual(ANN);
     expect(signer.verified).toBe(1);
     clock.advance(60_000);

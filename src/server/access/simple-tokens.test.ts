@@ -3,6 +3,7 @@ import { budget, STEP_UNITS } from "../../base/budget.ts";
 import { BunRandom } from "../../io/bun/index.ts";
 import { SimClock } from "../../io/testing/sim-clock.ts";
 import { NOBODY } from "../../state/auth/index.ts";
+import { unitsOf } from "../../state/auth/testing/test-auth.ts";
 import { openTokens } from "./open-tokens.ts";
 import { SimpleTokens } from "./simple-tokens.ts";
 
@@ -137,6 +138,9 @@ describe("SimpleTokens", () => {
     for (let i = 0; i < 2000; i++) tokens.assign("ann", `a.${i}`);
     clock.advance(1000);
     expect(tokens.identityOf("a.1999", 7)).toBeNull();
+    tokens.assign("ann", "later");
+    clock.advance(2000);
+    expect(tokens.identityOf("later", 7)).toBeNull();
   });
 
   test("tokens are revoked for one user or for all, also after others have expired", () => {
@@ -152,6 +156,15 @@ describe("SimpleTokens", () => {
     expect(valid()).toEqual(["bob"]);
     tokens.revoke(null);
     expect(valid()).toEqual([]);
+  });
+
+  test("visiting, removing and revoking tokens count against the work budget", () => {
+    const { clock, tokens } = open(2000);
+    for (let i = 0; i < 200; i++) tokens.assign(i < 100 ? "ann" : "bob", `a.${i}`);
+    const sweep = () => clock.advance(1000);
+    expect([sweep, () => tokens.revoke("ann"), sweep].map(unitsOf).map(Math.round)).toEqual([
+      10, 25, 50,
+    ]);
   });
 
   test("above 100,000 tokens in total, a user keeps only 100", () => {

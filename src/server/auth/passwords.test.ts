@@ -1,27 +1,28 @@
 import { expect, test } from "bun:test";
 import { utf8 } from "../../base/bytes.ts";
 import { newBunDigest } from "../../io/bun/index.ts";
+import { SeededRandom } from "../../io/testing/seeded-random.ts";
 import { SimClock } from "../../io/testing/sim-clock.ts";
 import type { User } from "../../state/auth/index.ts";
-import { newTestRandom } from "../testing/test-random.ts";
 import { Passwords } from "./passwords.ts";
 
+const HOUR_MS = 3_600_000;
 const ANN: User = { name: "ann", passwordHash: utf8("right"), roles: [], hasNoPassword: false };
 
-/** Uses each password as its own hash. A check takes 50 ms. */
-function open() {
+/** Uses each password as its own hash. A check takes 50 ms, but that of "slow" takes an hour. */
+function open(newDigest = newBunDigest) {
   const clock = new SimClock();
   const verified: string[] = [];
   const passwords = new Passwords({
     clock,
-    newDigest: newBunDigest,
-    random: newTestRandom(),
+    newDigest,
+    random: new SeededRandom(1),
     cost: 4,
     hasher: {
       hash: (password, _cost, done) => void clock.setTimer(50, () => done(password)),
       verify: (password, hash, done) => {
         verified.push(password);
-        clock.setTimer(50, () => done(password === hash));
+        clock.setTimer(password === "slow" ? HOUR_MS : 50, () => done(password === hash));
       },
     },
   });
@@ -37,10 +38,10 @@ function open() {
     let result;
     const done = (isRight) => (result = [isRight, clock.monotonicMs() - startMs]);
     expect(passwords.check(name, user, password, address, {}, done)).toBe(true);
-    while (clock.pendingCount > 0) clock.runNext(Infinity);
+    while (result === undefined && clock.pendingCount > 0) clock.runNext(Infinity);
     return result;
   }
-  return { clock, verified, answers, login, invent, timed };
+  return { clock, passwords, verified, answers, login, invent, timed };
 }
 
 test("guesses are slow, also when each has a connection of its own and many come at once", () => {
@@ -195,4 +196,32 @@ test("finished checks release all their places, and answer 200 callers in a turn
     clock.advance(60_000);
     expect(answers.splice(0)).toHaveLength(2001);
   }
+});
+
+test("a guess may wait for ten seconds, but no longer", () => {
+  const { clock, verified, login, timed } = open();
+  for (let i = 0; i < 12; i++) timed("ann", "right", "wrong", "thief");
+  clock.advance(10_000);
+  expect(["now", "later", "too late"].map((guess) => login(guess))).toEqual([true, true, false]);
+  expect(verified.at(-1)).toBe("now");
+});
+
+test("the digest of a password begins with a random secret", () => {
+  const inputs = [];
+  open(() => ({ update: (bytes) => inputs.push(bytes), finish: () => utf8("x") })).login("right");
+  expect(new Set(inputs[0]).size).toBeGreaterThan(16);
+});
+
+test("beyond 10,000 guessers, the least recent are forgotten, even during their check", () => {
+  const { clock, passwords, timed } = open();
+  const answers = [];
+  passwords.check("eve", { passwordHash: utf8("slow") }, "slow", "user", {}, (isRight) =>
+    answers.push(isRight),
+  );
+  const guess = (name) => timed(name, "right", "wrong")[1];
+  for (const name of ["ann", "bob", "bob", "ann"]) for (let i = 0; i < 2; i++) guess(name);
+  for (let i = 0; i < 9_999; i++) guess(`user ${i}`);
+  expect(["ann", "ann", "bob", "bob"].map(guess)).toEqual([50, 100, 50, 50]);
+  clock.advance(HOUR_MS);
+  expect(answers).toEqual([true]);
 });

@@ -14,12 +14,13 @@ import {
   errUserNotFound,
   PermissionType,
 } from "../../api/index.ts";
+import { budget, runSteps } from "../../base/budget.ts";
 import { EMPTY_BYTES, utf8 } from "../../base/bytes.ts";
 import { KEY_BYTES_MAX } from "../../database/index.ts";
 import { openTestDatabase } from "../../database/testing/open-test-database.ts";
 import { MEMBER_ITSELF, NOBODY } from "./access.ts";
 import { AuthStore, raiseAuthRevision } from "./auth-store.ts";
-import { openTestAuth, permissionOf, read, write } from "./testing/test-auth.ts";
+import { openTestAuth, permissionOf, read, unitsOf, write } from "./testing/test-auth.ts";
 
 test("every kind of caller gets etcd's decision for every kind of need", () => {
   const { auth, identityOf } = openTestAuth();
@@ -157,4 +158,75 @@ test("a restore raises the auth revision above those of both databases", () => {
   expect(raised(openTestDatabase(), openTestDatabase())).toBe(2);
   expect(raised(openTestDatabase(), database)).toBe(auth.revision() + 1);
   expect(raised(database, openTestDatabase())).toBe(auth.revision() + 1);
+});
+
+test("root keeps its role while authentication is on, and nobody else is protected", () => {
+  const { auth } = openTestAuth();
+  auth.addRole("root");
+  auth.grantRole("ann", "root");
+  auth.grantRole("root", "reader");
+  const remove = () => [
+    auth.revokeRole("root", "root"),
+    runSteps(auth.deleteRole("root")),
+    auth.deleteUser("root"),
+  ];
+  expect([auth.revokeRole("ann", "root"), auth.revokeRole("root", "reader")]).toEqual([null, null]);
+  expect(remove()).toEqual(new Array(3).fill(errInvalidAuthMgmt));
+  auth.disable();
+  expect(remove()).toEqual([null, null, null]);
+});
+
+test.each([
+  ["its role is revoked", (auth) => auth.revokeRole("ann", "reader")],
+  ["it is deleted", (auth) => auth.deleteUser("ann")],
+  ["its role is deleted", (auth) => runSteps(auth.deleteRole("reader"))],
+])("a user has no tie to a role after %s", (_, change) => {
+  const { auth, identityOf } = openTestAuth();
+  expect(auth.refuse(identityOf("ann"), [read("a")])).toBeNull();
+  change(auth);
+  const narrowed = [];
+  auth.onNarrowed((users) => narrowed.push(...users));
+  auth.addRole("reader");
+  for (let i = 0; i < 2; i++) auth.grantPermission("reader", permissionOf("a"));
+  expect([auth.refuse(identityOf("ann"), [read("a")]), narrowed]).toEqual([
+    errPermissionDenied,
+    [],
+  ]);
+});
+
+test("a role grants nothing from the first step of its deletion on", () => {
+  const { auth, identityOf } = openTestAuth();
+  auth.addUser("bob", EMPTY_BYTES, true);
+  auth.grantRole("bob", "reader");
+  const check = (name) => auth.refuse(identityOf(name), [read("a")]);
+  expect(check("bob")).toBeNull();
+  budget.renew(0);
+  const steps = auth.deleteRole("reader");
+  expect(steps.next().done).toBe(false);
+  expect(["bob", "unknown"].map(check)).toEqual([errPermissionDenied, errPermissionDenied]);
+  budget.renew();
+  expect(steps.next().done).toBe(true);
+});
+
+test.each([
+  [31, 15.5],
+  [32, 0],
+])("with a role of %d permissions, a further user costs %d units of work, once", (size, units) => {
+  const { auth, identityOf } = openTestAuth();
+  for (let i = 1; i < size; i++) auth.grantPermission("reader", permissionOf(`key${i}`));
+  auth.addUser("bob", EMPTY_BYTES, true);
+  auth.grantRole("bob", "reader");
+  const lookupUnits = 1 / 4;
+  const check = (name) => unitsOf(() => auth.refuse(identityOf(name), [read("a")])) - lookupUnits;
+  expect(check("ann")).toBeCloseTo(size / 2);
+  expect(check("bob")).toBeCloseTo(units);
+  auth.addRole("unused");
+  expect(check("bob")).toBeCloseTo(0);
+});
+
+test("storing a user counts its roles and its bytes against the work budget", () => {
+  const { auth, database } = openTestAuth();
+  database.put = () => {};
+  const units = unitsOf(() => auth.changePassword("ann", new Uint8Array(10 * 1024)));
+  expect(units).toBeCloseTo(5 + 1 / 4 + 10, 1);
 });

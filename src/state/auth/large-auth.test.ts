@@ -7,6 +7,7 @@ import { compareBytes, EMPTY_BYTES, equalBytes, utf8 } from "../../base/bytes.ts
 import { openTestDatabase } from "../../database/testing/open-test-database.ts";
 import { AuthStore } from "./auth-store.ts";
 import { encodeStoredRole, type Role, withoutPermission, withPermission } from "./role.ts";
+import { unitsOf } from "./testing/test-auth.ts";
 
 const keyOf = (n: number) => utf8(String(n).padStart(4, "0"));
 const single = (n: number): Permission => ({ permType: 2, key: keyOf(n), range_end: EMPTY_BYTES });
@@ -18,12 +19,6 @@ const permission = (keyCount: number) =>
       range_end: length === 0 ? EMPTY_BYTES : keyOf(start + length),
     }),
   );
-
-function unitsOf(work: () => void): number {
-  const before = budget.total;
-  work();
-  return budget.total - before;
-}
 
 test("a role that is changed in place has the bytes of one that is sorted and encoded from scratch", () => {
   const changes = fc.array(fc.tuple(fc.boolean(), permission(4)), { maxLength: 40 });

@@ -79,3 +79,10 @@ test("users may read and write exactly the keys that one of their roles grants",
     }
   });
 });
+
+test("of the ranges that contain a key, the one that reaches furthest is returned", () => {
+  const roles = ["c", "e", "d"].map((end) => ({
+    permissions: new Array(32).fill({ permType: READ, key: utf8("a"), range_end: utf8(end) }),
+  }));
+  expect(new Permissions(roles, false).readable.rangeOf(utf8("b")).end).toEqual(utf8("e"));
+});

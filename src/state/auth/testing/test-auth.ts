@@ -1,4 +1,5 @@
 import { PermissionType } from "../../../api/index.ts";
+import { budget } from "../../../base/budget.ts";
 import { utf8 } from "../../../base/bytes.ts";
 import { openTestDatabase } from "../../../database/testing/open-test-database.ts";
 import { AuthStore } from "../auth-store.ts";
@@ -24,4 +25,11 @@ export function openTestAuth(onRevoked?) {
   auth.enable();
   const identityOf = (userName) => ({ userName, authRevision: auth.revision() });
   return { database, auth, identityOf };
+}
+
+/** Returns how much of the work budget a function spends. */
+export function unitsOf(work: () => void): number {
+  const before = budget.total;
+  work();
+  return budget.total - before;
 }
