@@ -1,7 +1,7 @@
 // Runs test files on copies of the source: with probes, with a mutant, or unchanged.
 
 import { existsSync, readFileSync, rmSync } from "node:fs";
-import { join, relative } from "node:path";
+import { dirname, join, relative } from "node:path";
 import { ChangedSource } from "../../../src/io/testing/changed-source.ts";
 import type { Cache } from "./cache.ts";
 import { type Mutant, type MutatedFile, mutate } from "./mutant.ts";
@@ -49,7 +49,10 @@ export class Sandbox {
 
   /** Returns how a test that reaches the mutant fails with it, or null if it passes. */
   async failureWith(test: TestFile, mutant: Mutant): Promise<string | null> {
-    const { failure } = await this.#runMutant(test, mutant);
+    let { failure } = await this.#runMutant(test, mutant);
+    // A survivor meets hundreds of distant tests, so even a rare flaky failure would distort the rate.
+    const isDistant = !test.path.startsWith(`${dirname(mutant.path)}/`);
+    if (failure !== null && isDistant) ({ failure } = await this.#runMutant(test, mutant));
     if (failure !== null && !this.#verified.has(test)) {
       const unmutated = await this.#run(this.#plain, test, UNMUTATED_LIMITS);
       if (unmutated.failure !== null) throw new Error(`${test.path} fails without a mutant`);
