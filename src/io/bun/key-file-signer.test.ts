@@ -1,4 +1,4 @@
-import { afterAll, beforeEach, describe, expect, test } from "bun:test";
+import { afterAll, beforeEach, describe, expect, spyOn, test } from "bun:test";
 import { generateKeyPairSync } from "node:crypto";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -77,6 +77,16 @@ describe("KeyFileSigner and keys that change", () => {
     for (let i = 0; i < 2; i++) await signer.refresh();
     expect(signer.verify(DATA, signature)).toBe(true);
     expect(logger.lines).toMatchObject([{ fields: { "sign-method": "ES256" } }]);
+  });
+
+  test("the files are no longer read once the signer has been collected", async () => {
+    const { clock } = open();
+    {
+      using _ = spyOn(WeakRef.prototype, "deref").mockReturnValue(undefined);
+      clock.advance(1000);
+    }
+    await new Promise(setImmediate);
+    expect(clock.pendingCount).toBe(0);
   });
 
   test("a broken file leaves the last good keys in use and is told once", async () => {

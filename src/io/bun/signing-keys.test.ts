@@ -59,3 +59,9 @@ test("keys that do not fit the method are rejected", () => {
     expect(() => readSigningKeys(SIGNING_METHODS.get(name), ...files)).toThrow(message);
   }
 });
+
+test("a key that is too short for its method gives no signature", async () => {
+  const { privateKey } = generateKeyPairSync("rsa", { modulusLength: 1024 });
+  const keys = readSigningKeys(SIGNING_METHODS.get("PS512"), pemOf(privateKey), null);
+  expect(await new Promise((resolve) => keys.sign(DATA, resolve))).toBeNull();
+});

@@ -25,8 +25,8 @@ export interface SigningMethod {
 
 /** Keys of one method. */
 export interface SigningKeys {
-  /** Signs data; null if there is only a key to verify with. */
-  sign(data: Uint8Array, done: (signature: Uint8Array) => void): void;
+  /** Signs data; the signature is null if the key is too short for the method. Requires `canSign`. */
+  sign(data: Uint8Array, done: (signature: Uint8Array | null) => void): void;
   readonly canSign: boolean;
   verify(data: Uint8Array, signature: Uint8Array): boolean;
 }
@@ -106,11 +106,10 @@ class KeyPair implements SigningKeys {
     return this.#signing !== null;
   }
 
-  sign(data: Uint8Array, done: (signature: Uint8Array) => void): void {
+  sign(data: Uint8Array, done: (signature: Uint8Array | null) => void): void {
     const { hash, options } = this.#method;
     sign(hash, data, { ...options, key: this.#signing! }, (error, signature) => {
-      if (error !== null) throw error;
-      done(signature);
+      done(error === null ? signature : null);
     });
   }
 
