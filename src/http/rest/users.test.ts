@@ -29,7 +29,8 @@ function open() {
     if (token !== null && member.outdatedTokens-- <= 0) {
       login.user = { name: token, passwordHash: member.password };
     }
-    return login.user?.passwordHash === member.password ? null : errAuthFailed;
+    // Without a user, the connection's certificate is enough.
+    return !login.user || login.user.passwordHash === member.password ? null : errAuthFailed;
   }
   const clock = new BunClock();
   const users = new Users({
@@ -91,6 +92,7 @@ test("a login is tried ten times while users keep changing, and not at all for a
   expect(member.logins).toBe(0);
   member.outdatedTokens = 19;
   expect(await serve(basic("ann:a:b"))).toBe(errRequestTooManyRequests);
+  expect(member.logins).toBe(10);
   expect((await serve(basic("ann:a:b"))).login.user.name).toBe("ann");
 });
 
@@ -118,4 +120,5 @@ test("only errors of authentication ask the client for credentials", async () =>
     headers: { "Retry-After": "10" },
   });
   expect((await failWith(errAuthNotEnabled)).login).toEqual({ user: null });
+  expect((await failWith(errAuthFailed)).status).toBe(401);
 });

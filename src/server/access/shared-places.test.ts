@@ -1,4 +1,4 @@
-import { expect, test } from "bun:test";
+import { expect, spyOn, test } from "bun:test";
 import { SeededRandom } from "../../io/testing/seeded-random.ts";
 import { forEachSeed } from "../../io/testing/test-seed.ts";
 import { hostOf, networkOf, SharedPlaces } from "./shared-places.ts";
@@ -28,4 +28,12 @@ test.each([
   ["[2001:db8::5:6]:2379", "[2001:db8::5:6]", "[2001:db8"],
 ])("the host and the network of %s", (address, host, network) => {
   expect([hostOf(address), networkOf(address)]).toEqual([host, network]);
+});
+
+test("nothing is kept of an address that holds no places", () => {
+  const places = new SharedPlaces(16);
+  using set = spyOn(Map.prototype, "set");
+  places.take("a");
+  places.giveBack("a");
+  expect(set.mock.contexts[0].size).toBe(0);
 });

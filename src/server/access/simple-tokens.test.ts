@@ -1,4 +1,4 @@
-import { describe, expect, test } from "bun:test";
+import { describe, expect, spyOn, test } from "bun:test";
 import { budget, STEP_UNITS } from "../../base/budget.ts";
 import { BunRandom } from "../../io/bun/index.ts";
 import { SimClock } from "../../io/testing/sim-clock.ts";
@@ -165,6 +165,20 @@ describe("SimpleTokens", () => {
     expect([sweep, () => tokens.revoke("ann"), sweep].map(unitsOf).map(Math.round)).toEqual([
       10, 25, 50,
     ]);
+  });
+
+  test("nothing is kept of a user whose tokens have expired or are revoked", () => {
+    const { clock, tokens } = open(1000);
+    for (const end of [
+      () => clock.advance(1000),
+      () => tokens.revoke("ann"),
+      () => tokens.revoke(null),
+    ]) {
+      using set = spyOn(Map.prototype, "set");
+      tokens.assign("ann", "a.1");
+      end();
+      expect(set.mock.contexts.map(({ size }) => size)).toEqual([0, 0]);
+    }
   });
 
   test("above 100,000 tokens in total, a user keeps only 100", () => {
