@@ -181,6 +181,39 @@ const TROUBLES: [string, Partial<ClusterFacts>, [check: string, what: RegExp, re
       [],
     ],
     [
+      "a member has logged errors",
+      report({
+        loggedErrors: [
+          { message: "long ago", cause: "", ageSeconds: 600 },
+          { message: "Health check error", cause: "", ageSeconds: 1 },
+          { message: "failed to write", cause: "EIO", ageSeconds: 5 },
+        ],
+      }),
+      [["members", /^m3 logged an error 5 s ago: failed to write \(EIO\)/, /log/]],
+    ],
+    [
+      "a member rejects the names of its peers",
+      {
+        members: [
+          failing(1, ["3"], "https://m3:2380: connection closed without a response"),
+          member(2),
+          member(3),
+        ],
+      },
+      [["peers", /m1 cannot connect to m3/, /--peer-cert-allowed-cn/]],
+    ],
+    [
+      "a member listens for clients only on localhost",
+      {
+        ...third({
+          problem: "connection refused",
+          report: { ...REPORT, listenClientUrls: ["http://localhost:2379"] },
+        }),
+        downIds: [],
+      },
+      [["members", /It listens on http:..localhost/, /--listen-client-urls/]],
+    ],
+    [
       "two clocks differ, and no third one decides",
       {
         members: [0, 6e5, undefined].map((clockAheadMs, at) =>

@@ -132,6 +132,8 @@ export const ownReport = z.object({
   corruption: fact(z.nullable(z.string())),
   /** Members whose history differs from its own. */
   divergedIds: fact(z.array(JSON_ID)),
+  /** Number of members that were ever removed from the cluster. */
+  removedCount: number,
   /** Members that it removed by forcing a new cluster, although they were running. */
   forcedOutIds: fact(z.array(JSON_ID)),
 
@@ -154,6 +156,10 @@ export const ownReport = z.object({
   heartbeatMs: number,
   electionMs: number,
 
+  loggedErrors: fact(
+    z.array(z.object({ message: z.string(), cause: z.string(), ageSeconds: z.number() })),
+  ),
+  listenClientUrls: fact(z.array(z.string())),
   /** Average time by which its timers are late. */
   tickDelayMs: number,
   openFiles: number,

@@ -15,7 +15,7 @@ import { unheardMembers } from "./isolation.ts";
 import { type ClusterCheck, nameOf, namesOf, reporting } from "./member-check.ts";
 import { hasDiverged } from "./one-history.ts";
 import { hasPeerFinding } from "./peer-checks.ts";
-import { lacksDescriptors } from "./process-checks.ts";
+import { lacksDescriptors, loggedErrorFindings } from "./process-checks.ts";
 import { snapshotFinding } from "./replication-checks.ts";
 import { isWaitingForSpace } from "./room-checks.ts";
 import { emptyMemberFinding, isSelfManaged, survivorOf } from "./self-managed-checks.ts";
@@ -50,6 +50,7 @@ export const members: ClusterCheck = {
       .filter((member) => member.problem !== null || isSilent(member, facts))
       .filter((member) => !isExplained(member, facts))
       .map((member) => absenceFinding(member, facts)),
+    ...loggedErrorFindings(facts),
   ],
 };
 
@@ -135,11 +136,14 @@ function unreachableFinding(member: MemberFacts, facts: ClusterFacts): Finding {
   if (isRunning(member, facts) || hasUnseenQuorum) {
     const extent = member.report === null ? "not checked" : "not checked directly";
     const state = isRunning(member, facts) ? "is running, but was" : "was";
+    const urls = member.report?.listenClientUrls;
+    const listens = urls === undefined ? "" : ` It listens on ${urls.join()}.`;
     return {
       severity: "risk",
-      what: `${name} ${state} ${extent}, because it cannot be reached from here ${where}`,
+      what: `${name} ${state} ${extent}, because it cannot be reached from here ${where}${listens}`,
       remedy:
-        "Run doctor from a machine that can reach the client URLs, or correct --advertise-client-urls.",
+        "Run doctor from a machine that can reach the client URLs, " +
+        "or correct --advertise-client-urls or --listen-client-urls.",
     };
   }
   const remedy =
@@ -155,9 +159,11 @@ export const size: ClusterCheck = {
     const count = voters(facts).length;
     // A voter that has never started has a finding of its own, and may have to be removed.
     if (count % 2 === 1 || voters(facts).some(({ endpoint }) => endpoint === "")) return [];
+    const removed = reporting(facts)[0]?.report.removedCount;
+    const history = removed ? ` Members removed since its creation: ${removed}.` : "";
     const what =
       `The cluster has ${count} voting members, but tolerates ` +
-      `no more failures than a cluster of ${count - 1}.`;
+      `no more failures than a cluster of ${count - 1}.${history}`;
     const remedy = isSelfManaged(facts)
       ? "Unless a member is about to join or leave, choose an odd size: cairn ctl cluster resize N"
       : "Add a member to get an odd number: cairn ctl member add NAME --peer-urls=URL --promote";

@@ -38,6 +38,12 @@ const REMEDIES: readonly (readonly [error: RegExp, remedy: string])[] = [
     `The member listens without TLS. Use https in its --listen-peer-urls, or ${CORRECT_URL}`,
   ],
   [
+    /^https:.*connection closed without a response/,
+    "The member closes connections after the TLS handshake, so it probably rejects its peers' certificates. " +
+      "Check its --peer-trusted-ca-file, --peer-cert-allowed-cn and --peer-cert-allowed-hostname, " +
+      'and search its log for "rejected connection".',
+  ],
+  [
     /certificate/,
     "Check the peer certificates and the trusted CAs of both sides: cairn cert show FILE. " +
       "Members load corrected files without a restart.",

@@ -1,7 +1,8 @@
-/** Checks the CPU, the clocks, the file descriptors and the watchers of the members. */
+/** Checks the CPU, the clocks, the file descriptors, the watchers and the logs of the members. */
 import type { ClusterFacts } from "./cluster-facts.ts";
 import { electionMsOf, isImpaired } from "./connectivity.ts";
-import { type ClusterCheck, each, reporting } from "./member-check.ts";
+import type { Finding } from "./finding.ts";
+import { type ClusterCheck, each, nameOf, reporting } from "./member-check.ts";
 import type { MemberReport } from "./member-report.ts";
 
 const CLOCK_MS = 2000;
@@ -9,6 +10,9 @@ const FILES_PART = 0.8;
 /** Descriptors that etcd and cairn keep from their clients. */
 const RESERVED_DESCRIPTORS = 150;
 const WAITING_EVENTS = 10_000;
+const LOGGED_ERROR_SECONDS = 600;
+/** A failed probe is only a symptom, and is normal while a member starts. */
+const FAILED_PROBE = "Health check error";
 const NOTED_DELAY_MS = 50;
 /** A delay of timers is a risk from this fraction of the election timeout. */
 const DELAY_FRACTION_MAX = 0.2;
@@ -115,3 +119,20 @@ export const watchers: ClusterCheck = each(
     };
   },
 );
+
+/** These are notes, because a log does not say when an error has ended. */
+export function loggedErrorFindings(facts: ClusterFacts): Finding[] {
+  return reporting(facts).flatMap((member) =>
+    (member.report.loggedErrors ?? [])
+      .filter(
+        ({ message, ageSeconds }) => ageSeconds < LOGGED_ERROR_SECONDS && message !== FAILED_PROBE,
+      )
+      .map(
+        ({ message, cause, ageSeconds }): Finding => ({
+          severity: "note",
+          what: `${nameOf(member)} logged an error ${ageSeconds} s ago: ${message}${cause && ` (${cause})`}.`,
+          remedy: "Its log has the details, and shows whether it has recovered.",
+        }),
+      ),
+  );
+}

@@ -72,7 +72,7 @@ function archiveReportOf(archive: ArchiveState): ArchiveReport {
 }
 
 export function ownAnswer(
-  { member, config, transport, certificates, clock }: EdgeParts,
+  { member, config, transport, certificates, clock, log }: EdgeParts,
   ledSeconds: number | null,
   { isUpToDate, fileProblem }: SelfTest,
   exits: ExitNotices,
@@ -120,6 +120,7 @@ export function ownAnswer(
       fileProblem,
       corruption: sample.corruption,
       divergedIds: [...sample.divergedIds],
+      removedCount: member.state.membership.removedIds().length,
       forcedOutIds:
         config["force-new-cluster"] && transport instanceof SocketPeerTransport
           ? transport.dismissedAtStart()
@@ -135,6 +136,8 @@ export function ownAnswer(
       snapshotTransfers: [...sample.snapshotTransfers],
       electionMs: config["election-timeout"],
       heartbeatMs: config["heartbeat-interval"],
+      loggedErrors: log.recentErrors(),
+      listenClientUrls: [...config["listen-client-urls"]],
       tickDelayMs: sample.tickDelayMs,
       openFiles,
       openFilesMax,

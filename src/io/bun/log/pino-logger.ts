@@ -11,6 +11,7 @@ import type { LogFields, Logger, MakeFields } from "../../logger.ts";
 import { writeToJournal } from "./journal.ts";
 import { LineBudget } from "./line-budget.ts";
 import { isLocalTimeUtc } from "./local-time.ts";
+import { type LoggedError, RecentErrors } from "./recent-errors.ts";
 import { type LogRotation, RotatingFile } from "./rotating-file.ts";
 
 export interface LogOptions {
@@ -33,6 +34,7 @@ export interface RootLogger extends Logger {
   named(caller: string): Logger;
   /** Sets the level for all parts of the program. */
   setLevel(level: string): void;
+  recentErrors(): LoggedError[];
 }
 
 /** Mode of log files, which other programs may read unless the umask forbids it. */
@@ -57,6 +59,7 @@ export function createLogger(options: LogOptions): RootLogger {
   if (isLocalTimeUtc()) logInUtc();
   const pinoLevel = (name: string): string => PINO_LEVELS[name] ?? name;
   const streams = options.outputs.map((output) => openOutput(output, options));
+  const errors = new RecentErrors();
   const root = pino(
     {
       level: pinoLevel(options.level),
@@ -64,7 +67,7 @@ export function createLogger(options: LogOptions): RootLogger {
       messageKey: "msg",
       timestamp: () => `,"ts":"${logTime(Date.now())}"`,
       formatters: { level: (label) => ({ level: label }) },
-      hooks: { logMethod: lineWriter() },
+      hooks: { logMethod: lineWriter(errors) },
     },
     streams.length === 1
       ? streams[0]
@@ -76,6 +79,7 @@ export function createLogger(options: LogOptions): RootLogger {
     ...portOf(own),
     fatal: (message, fields) => own.fatal(fields, message),
     named,
+    recentErrors: () => errors.list(performance.now()),
     // Loggers of parts have no level of their own, so they change, too.
     setLevel: (name) => {
       root.level = pinoLevel(name);
@@ -94,7 +98,7 @@ function portOf(log: pino.Logger): Logger {
 }
 
 /** Writes the message before its fields, like etcd, unless it was written too often. */
-function lineWriter() {
+function lineWriter(errors: RecentErrors) {
   const budget = new LineBudget();
   return function (this: pino.Logger, args: unknown[], method: pino.LogFn, level: number): void {
     const [given, message] = args as [LogFields | MakeFields | undefined, string];
@@ -108,6 +112,7 @@ function lineWriter() {
       fields[name] = plain(value);
     }
     if (leftOut > 0) fields["left-out"] = leftOut;
+    if (level === pino.levels.values.error) errors.add(message, fields, performance.now());
     method.call(this, fields);
   };
 }
