@@ -214,6 +214,17 @@ const TROUBLES: [string, Partial<ClusterFacts>, [check: string, what: RegExp, re
       [["members", /It listens on http:..localhost/, /--listen-client-urls/]],
     ],
     [
+      "a member runs on a copy of another member's data",
+      {
+        members: [
+          linked(1, { failures: 99, failure: "closed" }),
+          member(2),
+          failing(3, ["2"], "412 member ID mismatch"),
+        ],
+      },
+      [["peers", /m3 cannot connect to m2/, /not a copy/]],
+    ],
+    [
       "two clocks differ, and no third one decides",
       {
         members: [0, 6e5, undefined].map((clockAheadMs, at) =>

@@ -29,8 +29,14 @@ const REMEDIES: readonly (readonly [error: RegExp, remedy: string])[] = [
       "the member whose secret you changed. Keep its data.",
   ],
   [
-    /(cluster|member) ID mismatch/,
-    `Another member responds at that URL. Check that the member runs with its own --data-dir, or ${CORRECT_URL}`,
+    /cluster ID mismatch/,
+    "A member of another cluster responds at that URL. If the member was restored or bootstrapped on its own, " +
+      `replace it. Otherwise, check its --data-dir, or ${CORRECT_URL}`,
+  ],
+  [
+    /member ID mismatch/,
+    "Another member responds at that URL. Check that the member runs with its own --data-dir " +
+      `and not a copy of another one, or ${CORRECT_URL}`,
   ],
   [/incompatible/, "Upgrade the member with the older release. Keep its data."],
   [
@@ -62,8 +68,11 @@ export const peers: ClusterCheck = {
   question: "Can the members connect to each other's peer URLs?",
   look: (facts) => {
     const failures = failuresOf(facts);
+    // A copy of a member takes over the connections of the original again and again.
+    const hasCopy = failures.some(({ problem }) => problem.error.includes("member ID mismatch"));
     const broken = brokenLinksOf(facts).filter(
-      ({ from, to }) => !failures.some((each) => each.from.id === from.id && each.to.id === to.id),
+      ({ from, to }) =>
+        !hasCopy && !failures.some((each) => each.from.id === from.id && each.to.id === to.id),
     );
     return [
       ...byTarget(failures).map(findingOf),
