@@ -5,14 +5,15 @@ import type { Finding } from "./finding.ts";
 import { nameOf, namesOf, reporting } from "./member-check.ts";
 import { hasPeerFinding } from "./peer-checks.ts";
 
+/** Any other error, such as a refusal, comes from the other side, and so shows that the network works. */
+const NO_RESPONSE = /timeout|timed out|not responded|unreachable|no route/;
+
 /** Returns the majority from which the reporting members are cut off, or no members. */
 export function unheardMembers(facts: ClusterFacts): MemberFacts[] {
   if (facts.hasQuorum === true && facts.members.some(({ problem }) => problem !== null)) return [];
   const unheard = voters(facts).filter((member) => {
     if (member.report !== null || hasPeerFinding(member, facts)) return false;
-    const error = dialErrorOf(member, facts);
-    // A refusal shows that the network works, and that the member is down.
-    return member.problem === null || (error !== undefined && !error.includes("refused"));
+    return member.problem === null || NO_RESPONSE.test(dialErrorOf(member, facts) ?? "");
   });
   return unheard.length >= quorumSize(facts) && reporting(facts).length > 0 ? unheard : [];
 }
@@ -35,8 +36,8 @@ export function isolationFindings(facts: ClusterFacts): Finding[] {
       severity: "fault",
       what: `${names} cannot communicate with a majority of the members: ${reasons.join(", ")}.`,
       remedy:
-        "Ask one of those members, because they may be working. If so, check the firewall, the routes, " +
-        `the name resolution and the MTU of ${names}. Otherwise, start them, or check whether they are frozen.`,
+        "Ask one of those members, because they may be working. If so, check the firewall, " +
+        `the routes and the MTU of ${names}. Otherwise, start them, or check whether they are frozen.`,
     },
   ];
 }
