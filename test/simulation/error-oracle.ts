@@ -75,8 +75,11 @@ function isJustified(
       return !member.node.raft.configuration.voters.includes(member.memberId);
     case errNoLeader:
       if (member.parts.applyStall.cause !== null) return true;
-      // A deadline needs the clock of another voter.
-      return member.node.leader() === 0n || (hasDeadline(request) && lacksClock(member));
+      // A deadline needs the clock of another voter, and a leader that can commit it.
+      return (
+        member.node.leader() === 0n ||
+        (hasDeadline(request) && (lacksClock(member) || isIsolatedLeader(member)))
+      );
     case errUserEmpty:
     case errInvalidAuthToken:
     case errAuthOldRevision:
@@ -98,6 +101,14 @@ function hasDeadline(request: KvRequest): boolean {
 
 function lacksClock({ parts }: Member): boolean {
   return Number.isNaN(parts.clusterClock.latestMs());
+}
+
+function isIsolatedLeader({ node, memberId, options }: Member): boolean {
+  const { voters } = node.raft.configuration;
+  const connected = voters.filter(
+    (id) => id === memberId || !Number.isNaN(options.transport.activeSinceMs(id)),
+  );
+  return node.isLeader() && 2 * connected.length <= voters.length;
 }
 
 /** Until a command is in use, a member that has not responded may be of an older release. */
