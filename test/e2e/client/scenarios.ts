@@ -448,7 +448,7 @@ const scenarios: Readonly<Record<string, (kv: Kv) => Promise<void>>> = {
   async "errors say whether the write may have happened"(kv) {
     const proxy = await FlakyProxy.start(urls[0]!);
     const client = connect(proxy.url, { namespace: "errors/", timeout: "500ms" });
-    await client.put("a", "1");
+    await client.put("a", "1", { timeout: "30s" });
     proxy.freeze();
     proxy.isDown = true;
     const lost = await failure(client.put("a", "2"));
