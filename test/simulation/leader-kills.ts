@@ -102,7 +102,7 @@ export class LeaderKills {
     this.#bringBack(leader);
   }
 
-  /** Replaces the members of 0.3.0 one by one. */
+  /** Replaces the members of 0.3.0 one by one, and waits until the clients can use idempotency keys. */
   upgrade(): void {
     for (const member of [...this.#oldMembers]) {
       this.#quiet.rest(this.#random.below(500));
@@ -111,6 +111,7 @@ export class LeaderKills {
       this.#oldMembers.delete(member);
       this.#bringBack(member);
     }
+    this.#quiet.until("the first retry with a key", () => this.totals.retries > 0, 10_000);
   }
 
   /** Stops the clients, and throws if a write got no response or a key has the wrong version. */
