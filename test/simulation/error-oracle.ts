@@ -15,6 +15,7 @@ import {
   errPermissionDenied,
   errTimeout,
   errUserEmpty,
+  errUserNotFound,
 } from "../../src/api/index.ts";
 import type { Member } from "../../src/server/index.ts";
 import { errDiskFull } from "../../src/server/quotas/waiting-writes.ts";
@@ -85,6 +86,8 @@ function isJustified(
     case errAuthOldRevision:
       // A user's token may be outdated. Root has none, but a change may overtake its request.
       return caller.user !== null || caller.authState !== authState(simulated);
+    case errUserNotFound:
+      return request.kind === "compact" && caller.user?.isDeleted(simulated) === true;
     case errPermissionDenied:
       return caller.user?.mayBeDenied(simulated, request, caller.fromIndex) === true;
   }

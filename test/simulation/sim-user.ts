@@ -79,6 +79,10 @@ export class SimUser {
     return isSerializable ? member!.state.stateMachine.appliedIndex() : this.#oracle.newestIndex;
   }
 
+  isDeleted({ member }: SimMember): boolean {
+    return member!.state.auth.user(this.#name) === undefined;
+  }
+
   /** Returns whether the permissions allow a member to deny a request that it has received at `fromIndex`. */
   mayBeDenied({ member }: SimMember, request: KvRequest, fromIndex: number): boolean {
     // Only root may compact.
