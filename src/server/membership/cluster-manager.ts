@@ -180,7 +180,9 @@ export class ClusterManager {
       id === node.memberId || !Number.isNaN(transport.activeSinceMs(id));
     const { voters } = node.raft.configuration;
     let read = "failed" as "failed" | "pending" | "done";
-    while (read !== "done" && clock.monotonicMs() < untilMs) {
+    // A read does not wait for a membership change that is still being synced, which would prevent the record.
+    const isChanging = (): boolean => node.isLeader() && this.stopRecord() === null;
+    while ((read !== "done" || isChanging()) && clock.monotonicMs() < untilMs) {
       if (voters.filter(isConnected).length < quorumOf(voters.length)) return;
       if (read === "failed") {
         read = "pending";

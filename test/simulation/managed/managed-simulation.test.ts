@@ -78,3 +78,7 @@ test.each([
 ])("a cluster keeps its members and its writes: %s", (action, focus) => {
   expectNoViolation(runManagedSeed({ seed: testSeed, focus }, action));
 });
+
+longTest("a sole voter that stops during a membership change records its clean stop", () => {
+  expectNoViolation(runManagedSeed({ seed: 192 }));
+});
