@@ -3,7 +3,7 @@ import { ChunkedBytes } from "../chunked-bytes.ts";
 import type { SeededRandom } from "./seeded-random.ts";
 
 export const SECTOR_BYTES = 512;
-/** Most files of a test are small. */
+/** Files in tests are usually small. */
 const CHUNK_BYTES = 16 * 1024;
 const scratch = new Uint8Array(CHUNK_BYTES);
 
