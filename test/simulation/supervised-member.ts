@@ -393,6 +393,7 @@ export abstract class SupervisedMember {
       },
       named: () => logger,
       setLevel() {},
+      recentErrors: () => [],
     };
     return logger;
   }

@@ -56,7 +56,12 @@ export class MeasuredMember {
 
   constructor(size: number) {
     const { disk, clock } = this;
-    const log = { ...silentLogger, named: () => silentLogger, setLevel() {} };
+    const log = {
+      ...silentLogger,
+      named: () => silentLogger,
+      setLevel() {},
+      recentErrors: () => [],
+    };
     const warn = (_message: string, fields) => {
       if (this.observer !== null && typeof fields === "function") fields();
     };
