@@ -267,3 +267,20 @@ test("a failed restore test is retried after the interval if that is shorter tha
   await log.advance(100_000);
   expect([attempts, member.archiver.proof()?.hasFailed]).toEqual([2, false]);
 });
+
+test("an entry that may be a restore is archived with the revision that it produces", async () => {
+  const fixture = new ArchiveFixture();
+  const member = Object.assign(new ArchivingMember(fixture.log), { isLeading: true });
+  fixture.write(member);
+  await fixture.log.advance(5000);
+  let applied = member.applied();
+  member.applied = () => applied;
+  member.isRestoring = (index) => applied.index < index;
+  fixture.write(member);
+  await fixture.log.advance(2000);
+  applied = { index: member.committed(), revision: 1e9 };
+  await fixture.log.advance(2000);
+  const [timeline] = await fixture.log.files.timelines();
+  const { moments } = await surveyTimeline(fixture.log.files, timeline);
+  expect(moments.newest).toMatchObject(applied);
+});
