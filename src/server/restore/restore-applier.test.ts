@@ -1,4 +1,4 @@
-import { expect, test } from "bun:test";
+import { expect, spyOn, test } from "bun:test";
 import { setImmediate } from "node:timers/promises";
 import { utf8 } from "../../base/bytes.ts";
 import { MEMBER_ITSELF } from "../../state/auth/index.ts";
@@ -133,4 +133,39 @@ test("a watch is canceled as compacted in the turn that applies a restore", asyn
   await request(world, { action: "commit", id, withUsers: false });
   const revision = world.member.state.store.revision();
   expect(responses).toMatchObject([{ canceled: true, compact_revision: revision }]);
+});
+
+/** Commits a restore whose last sync hangs. `finish` ends it late, and returns the phases before and after that. */
+async function beginSlowRestore() {
+  const { world, id } = await prepare();
+  const sync = spyOn(world.disk, "syncDirectoryInBackground").mockImplementation(() => {});
+  await request(world, { action: "commit", id, withUsers: false });
+  const finish = async () => {
+    world.run(2 * world.member.edge.requestTimeoutMs);
+    await world.settle();
+    const during = await request(world, { action: "status", id });
+    for (const [, done] of sync.mock.calls) done(null);
+    await world.settle();
+    return [during.phase, (await request(world, { action: "status", id })).phase];
+  };
+  return { member: world.member, finish };
+}
+
+test("a single member reports no failure while a restore outlasts its proposal", async () => {
+  const { finish } = await beginSlowRestore();
+  expect(await finish()).toEqual(["committing", "done"]);
+});
+
+test("the archive and a peer's request to flush it wait for the syncs of a restore", async () => {
+  const { member, finish } = await beginSlowRestore();
+  const feed = member.openFeed();
+  const index = feed.committed();
+  expect([feed.isRestoring(index - 1), feed.isRestoring(index)]).toEqual([false, true]);
+  // Only the reads of a member with peers wait for all committed entries.
+  spyOn(member.node.raft, "isAlone").mockReturnValue(false);
+  const flushedAt = [];
+  member.parts.fence.splitGuard = { flushArchive: () => flushedAt.push(feed.applied().index) };
+  member.parts.peerRequests.handle(2n, "restore-flush", new Uint8Array(), () => {});
+  await finish();
+  expect([flushedAt[0], feed.isRestoring(index)]).toEqual([index, false]);
 });

@@ -1,10 +1,13 @@
 /** Builds the parts with which an operator restores the running cluster. */
 import type { CallContext, RestoreAction, RestoreStatus } from "../../api/index.ts";
+import { pause } from "../../io/index.ts";
 import { FIXED_SETTINGS } from "../maintenance/member-settings.ts";
 import { RestoreCoordinator } from "../restore/restore-coordinator.ts";
 import type { BuiltParts } from "./build-services.ts";
 import type { MemberOptions } from "./member-options.ts";
 import type { PartList } from "./part-list.ts";
+
+const POLL_MS = 20;
 
 export type RestoreParts = ReturnType<typeof buildRestores>;
 
@@ -18,7 +21,13 @@ export function buildRestores(options: MemberOptions, built: BuiltParts, parts: 
   const catchUp = async (): Promise<boolean> => {
     for (;;) {
       const startMs = clock.monotonicMs();
-      if ((await new Promise((resolve) => built.reads.wait(resolve))) === null) return true;
+      if ((await new Promise((resolve) => built.reads.wait(resolve))) === null) {
+        // The reads of a single member do not wait for an entry that it is still applying.
+        const isApplying = built.restoreApplier.isActive && built.corruption.cause === null;
+        if (!isApplying || !state.node.raft.isAlone()) return true;
+        await pause(clock, POLL_MS);
+        continue;
+      }
       // On a slow disk, the syncs of a restore take longer than a read may wait.
       const hasWaited = clock.monotonicMs() - startMs >= options.electionTimeoutMs;
       if (!hasWaited || !built.restoreApplier.isActive) return false;
