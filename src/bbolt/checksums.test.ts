@@ -1,8 +1,9 @@
 import { expect, test } from "bun:test";
-import { budget, STEP_UNITS } from "../base/budget.ts";
+import { budget, runSteps, STEP_UNITS } from "../base/budget.ts";
 import { utf8 } from "../base/bytes.ts";
 import { DiskError } from "../io/index.ts";
-import { isTried, runs } from "../io/testing/test-seed.ts";
+import { isTried, runs, testShare } from "../io/testing/test-seed.ts";
+import { readFreePages } from "./free-pages.ts";
 import { TailMove, TreeCheck, TreeDamage, TreeFile, TreeScrub } from "./index.ts";
 import { hasChecksum } from "./page-checksum.ts";
 import { removeChecksums, storedRuns } from "./testing/edit-pages.ts";
@@ -101,7 +102,11 @@ test("a flipped bit is never read, copied or made permanent, and the scrub finds
   let detected = 0;
   // Every bit of the first bytes of each page is tried, and one bit of every other byte.
   const bits: number[] = [];
+  const { file, meta } = open(valid).beginRead();
+  const { free } = runSteps(readFreePages(file, meta));
   for (let at = 0; at < valid.length; at++) {
+    const pageId = Math.floor(at / PAGE_BYTES);
+    if (free.has(pageId) && !isTried(pageId)) continue;
     if (at % PAGE_BYTES < 40) for (let bit = 0; bit < 8; bit++) bits.push(at * 8 + bit);
     else if (valid[at] !== 0 || at % 16 === 0) bits.push(at * 8 + (at % 8));
   }
@@ -166,7 +171,7 @@ test("a key that imitates a checksum raises no alarm in a page without one", () 
 });
 
 test("the scrub reads from the disk what the cache holds", () => {
-  const valid = sampleFile(3000);
+  const valid = sampleFile(testShare < 1 ? 600 : 3000);
   for (const { page, at } of storedRuns(valid).filter(({ page }) => !page.isLeaf)) {
     const file = new MemoryFile(valid.slice());
     const tree = TreeFile.open(file, { pageCacheBytes: 1 << 20 });

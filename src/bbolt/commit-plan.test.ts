@@ -1,5 +1,6 @@
 import { expect, test } from "bun:test";
 import { utf8, utf8Text } from "../base/bytes.ts";
+import { isTried } from "../io/testing/test-seed.ts";
 import { type CommitPlan, commitSteps, TreeCheck, TreeFile } from "./index.ts";
 import { MemoryFile } from "./testing/memory-file.ts";
 
@@ -20,8 +21,7 @@ function fileWithHistory(): MemoryFile {
     for (let n = 0; n < 300; n++) bucket.put(keyOf(n), utf8(`round ${round} of ${n}`));
     write.commitNow();
   }
-  tree.close();
-  return file;
+  return new MemoryFile(file.content().subarray(0, tree.sizeBytes()));
 }
 
 function planOn(file: MemoryFile, change: "rewrite" | "shrink"): CommitPlan {
@@ -43,7 +43,7 @@ function stateOf(file: MemoryFile): string {
   const parts = [`transaction ${tree.transactionId()}`];
   const cursor = read.root().bucket(name)!.cursor();
   for (let more = cursor.first(); more; more = cursor.next()) {
-    parts.push(`${utf8Text(cursor.key())}=${Buffer.from(cursor.value()).toString("hex")}`);
+    parts.push(`${utf8Text(cursor.key())}=${Bun.hash.crc32(cursor.value())}`);
   }
   read.close();
   // A file that was cut off must take the next commit too.
@@ -93,9 +93,9 @@ for (const change of ["rewrite", "shrink"] as const) {
     expect(newState).not.toBe(oldState);
     // Every page border, every byte of the meta's fields, and places inside of pages.
     const metaStart = total - plan.meta!.length;
-    const cuts = new Set<number>([0]);
-    for (let at = 0; at < metaStart; at += 2048) cuts.add(at).add(at + 100);
-    for (let at = 0; at < 90; at++) cuts.add(metaStart + at);
+    const cuts = new Set<number>([0, metaStart, metaStart + 79, metaStart + 80]);
+    for (let at = 0; at < metaStart; at += 2048) if (isTried(at / 2048)) cuts.add(at).add(at + 100);
+    for (let at = 0; at < 90; at++) if (isTried(at)) cuts.add(metaStart + at);
     for (const at of cuts) {
       const expected = at >= metaStart + 80 ? newState : oldState;
       if (stateOf(cutAfter(before, plan, at)) !== expected) expect.unreachable(`cut at ${at}`);

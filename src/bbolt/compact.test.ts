@@ -1,5 +1,6 @@
 import { expect, mock, test } from "bun:test";
-import { utf8 } from "../base/bytes.ts";
+import { EMPTY_BYTES, utf8 } from "../base/bytes.ts";
+import { runs } from "../io/testing/test-seed.ts";
 import { TreeCheck, TreeCompact, TreeFile } from "./index.ts";
 import { bucketEntry, builtTree, leaf } from "./testing/built-pages.ts";
 import { MemoryFile } from "./testing/memory-file.ts";
@@ -51,15 +52,17 @@ function checkAll(tree: TreeFile): string[] {
 }
 
 test("TreeCompact copies everything into full pages, in slices and several commits", () => {
-  const { tree, model } = filledTree(12_000);
+  const work = runs(1000);
+  const { tree, model } = filledTree(12 * work);
   const target = TreeFile.open(new MemoryFile(), options);
   const read = tree.beginRead();
   const compact = new TreeCompact(read, target);
   let commits = 0;
   let slices = 0;
-  for (let progress = compact.step(1000); progress !== "done"; progress = compact.step(1000)) {
+  for (let progress = compact.step(work); progress !== "done"; progress = compact.step(work)) {
     slices++;
-    if (progress === "commit") {
+    // One early commit falls into the innermost bucket, however few entries there are.
+    if (progress === "commit" || slices === 22) {
       commits++;
       compact.commitNow();
     }
@@ -155,4 +158,29 @@ test("TreeCompact copies any number of inline buckets with their sequences", () 
     utf8("v"),
     6 * 1024,
   ]);
+});
+
+test("TreeCompact commits every 20,000 entries, and fills its pages to nine tenths", () => {
+  const cursor = {
+    first: () => true,
+    next: () => true,
+    isBucket: () => false,
+    key: () => EMPTY_BYTES,
+    value: () => EMPTY_BYTES,
+  };
+  const bucket = { put() {} };
+  const compact = new TreeCompact(
+    { root: () => ({ cursor: () => cursor }) },
+    { beginWrite: () => ({ root: () => bucket, commitNow() {} }) },
+  );
+  for (let batch = 0; batch < 2; batch++) {
+    expect([compact.step(20_000), compact.step(1), bucket.fillPercent]).toEqual([
+      "more",
+      "commit",
+      0.9,
+    ]);
+    compact.commitNow();
+  }
+  compact.abandon();
+  expect(compact.step(1)).toBe("done");
 });

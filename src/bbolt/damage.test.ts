@@ -23,7 +23,7 @@ function validFile(freelistBytesMax: number): Uint8Array<ArrayBuffer> {
     write.root().createBucketIfMissing(utf8("inline")).put(utf8("a"), utf8("b"));
     write.commitNow();
   }
-  const content = file.content();
+  const content = file.content().slice(0, tree.sizeBytes());
   removeChecksums(content);
   return content;
 }

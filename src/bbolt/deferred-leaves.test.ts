@@ -1,5 +1,6 @@
 import { expect, test } from "bun:test";
 import { utf8 } from "../base/bytes.ts";
+import { isTried, testShare } from "../io/testing/test-seed.ts";
 import { TreeCheck, TreeFile } from "./index.ts";
 import { editUnnoticed, removeChecksums, storedRuns } from "./testing/edit-pages.ts";
 import { MemoryFile } from "./testing/memory-file.ts";
@@ -34,7 +35,7 @@ function snapshotOf(tree: TreeFile, mainBucket: Uint8Array | null = MAIN): Uint8
 }
 
 test("a snapshot reads the leaves of its main bucket once, in large reads", () => {
-  const content = sampleFile(8000);
+  const content = sampleFile(testShare < 1 ? 2000 : 8000);
   const file = new MemoryFile(content.slice());
   const tree = TreeFile.open(file, options);
   const expected = snapshotOf(tree, null);
@@ -80,7 +81,10 @@ test("a snapshot rejects every leaf that the check of the whole file rejects", (
     expect(() => snapshotOf(source)).toThrow(`page ${check.damage.pageId}: `);
   };
   const leaves = runs.filter(({ page }) => page.isLeaf && !page.holdsBucket());
-  for (const { page, at, bytes } of leaves) {
+  const tried = leaves.filter(
+    (_, index) => isTried(index) || index === 0 || index === leaves.length - 1,
+  );
+  for (const { page, at, bytes } of tried) {
     const edits = [
       (content: Uint8Array) => content.fill(0, at + page.keyAt(0), at + page.keyAt(0) + 1),
       (content: Uint8Array) => content.set([0xff], at + page.keyAt(page.count - 1)),
@@ -93,5 +97,5 @@ test("a snapshot rejects every leaf that the check of the whole file rejects", (
     const twin = leaves.find((run) => run.at !== at && run.bytes.length === bytes.length)!;
     compare(legacy, (content) => content.copyWithin(at + 8, twin.at + 8, twin.at + bytes.length));
   }
-  expect(rejected).toBeGreaterThan(leaves.length * 4.5);
+  expect(rejected).toBeGreaterThan(tried.length * 4.5);
 });

@@ -1,6 +1,7 @@
 import { expect, test } from "bun:test";
 import { utf8 } from "../base/bytes.ts";
 import { DiskError } from "../io/index.ts";
+import { isTried } from "../io/testing/test-seed.ts";
 import { withBudget } from "../io/testing/with-budget.ts";
 import { findLostCommit, TreeCheck, TreeDamage, TreeFile, TreeScrub } from "./index.ts";
 import { decodeMetaPage, type Meta } from "./meta.ts";
@@ -11,6 +12,7 @@ import {
   storedRuns,
 } from "./testing/edit-pages.ts";
 import { MemoryFile } from "./testing/memory-file.ts";
+import { isPlainLeaf } from "./tree-walk.ts";
 
 const PAGE_BYTES = 1024;
 const STALE = "is not the version that was last written";
@@ -101,6 +103,7 @@ test("another version of any page fails reads, writes, the check, the scrub and 
   const runs = storedRuns(content);
   expect(runs.filter(({ page }) => !page.isLeaf).length).toBeGreaterThan(2);
   for (const [index, { page }] of runs.entries()) {
+    if (isPlainLeaf(page) && !isTried(index)) continue;
     const stale = withStalePage(content, index);
     const error = `page ${page.pageId}: ${STALE}`;
     expect(() => valuesOf(open(stale))).toThrow(error);
@@ -255,4 +258,14 @@ test("a snapshot succeeds although a free page cannot be read", () => {
     .pageId;
   const tree = TreeFile.open(failReads(new MemoryFile(content.slice()), freeId), options);
   expect(snapshotOf(tree)).toEqual(snapshotOf(open(content)));
+});
+
+test("a last commit is kept if the freelist of the state before it is corrupt", () => {
+  const [, content] = versions(2, 10);
+  for (const pageId of [
+    decodeMetaPage(pageOf(content, 0)).freelistPageId,
+    storedRuns(content)[0].page.pageId,
+  ])
+    pageOf(content, pageId).fill(0);
+  expect(findLostCommit(new MemoryFile(content))).toBeNull();
 });

@@ -1,10 +1,12 @@
 import { expect, test } from "bun:test";
 import { budget } from "../base/budget.ts";
 import { utf8 } from "../base/bytes.ts";
+import { testShare } from "../io/testing/test-seed.ts";
 import { TailMove, TreeCheck, TreeFile } from "./index.ts";
 import { MemoryFile } from "./testing/memory-file.ts";
 import { BucketModel, expectSameTree } from "./testing/tree-model.ts";
 
+const ROWS = testShare < 1 ? 6000 : 20_000;
 const options = { pageCacheBytes: 1 << 18, pageBytes: 1024 };
 
 test("TailMove empties the end of a file in slices while other changes go on", () => {
@@ -27,12 +29,12 @@ test("TailMove empties the end of a file in slices while other changes go on", (
   };
   let write = tree.beginWrite();
   for (const name of names) set(name, "a", utf8("b"));
-  for (let n = 0; n < 20_000; n++) {
+  for (let n = 0; n < ROWS; n++) {
     set("key", `key ${n}`, new Uint8Array(n % 500 === 0 ? 4000 : 100).fill(n));
   }
   write.commitNow();
   write = tree.beginWrite();
-  for (let n = 0; n < 20_000; n++) if (n % 7 !== 0) set("key", `key ${n}`, null);
+  for (let n = 0; n < ROWS; n++) if (n % 7 !== 0) set("key", `key ${n}`, null);
   write.commitNow();
   tree.beginWrite().commitNow();
   const before = tree.sizeBytes();

@@ -1,5 +1,6 @@
 import { expect, test } from "bun:test";
 import fc from "fast-check";
+import { testShare } from "../io/testing/test-seed.ts";
 import { PAGE_OVERHEAD_BYTES, Page } from "./page.ts";
 import { PageCache } from "./page-cache.ts";
 
@@ -46,7 +47,7 @@ test("PageCache never exceeds its bound and never gives a wrong page", () => {
       expect(cache.count).toBe(count);
       expect(cache.bytes).toBe(expectedBytes);
     }),
-    { numRuns: 30, includeErrorInReport: true },
+    { numRuns: testShare < 1 ? 10 : 30, includeErrorInReport: true },
   );
 });
 
@@ -89,3 +90,21 @@ test("PageCache loses no page that fits, while its table grows and others are dr
   smallest.put(pageOf(2));
   expect(smallest.count).toBe(1);
 });
+
+test.each([20, 128, 250])(
+  "among %d pages, PageCache evicts those first that were neither read nor added lately",
+  (count) => {
+    const cache = new PageCache(count * cost);
+    const ids = Array.from({ length: count }, (_, i) => 2 + i * i);
+    for (const id of ids) cache.put(pageOf(id));
+    // The first eviction makes all pages count as unused.
+    cache.scale(0.999);
+    cache.scale(2);
+    const read = ids.filter((id, i) => i % 4 === 0 && cache.get(id) !== null);
+    const added = [4, 5, 7, 8, 9];
+    for (const id of added) cache.put(pageOf(id));
+    for (let i = 1; i < count; i += 4) cache.drop(ids[i]);
+    cache.scale(0.6);
+    expect([...read, ...added].filter((id) => cache.get(id) === null)).toEqual([]);
+  },
+);

@@ -2,10 +2,11 @@
 import { expect, test } from "bun:test";
 import { utf8, utf8Text } from "../base/bytes.ts";
 import { FaultDisk } from "../io/testing/fault-disk.ts";
+import { testShare } from "../io/testing/test-seed.ts";
 import { TreeCheck, TreeFile } from "./index.ts";
 
 const NAME = utf8("b");
-const SEEDS = 100;
+const SEEDS = testShare < 1 ? 30 : 100;
 
 function open(disk: FaultDisk): TreeFile {
   return TreeFile.open(disk.open("/d/db", { create: true }), {

@@ -2,6 +2,7 @@ import { expect, test } from "bun:test";
 import { budget } from "../base/budget.ts";
 import { utf8 } from "../base/bytes.ts";
 import { crc32 } from "../base/crc32.ts";
+import { testShare } from "../io/testing/test-seed.ts";
 import { Freelist } from "./freelist.ts";
 import { TailMove, TreeCheck, TreeFile } from "./index.ts";
 import { encodeMetaPage } from "./meta.ts";
@@ -10,7 +11,8 @@ import { UsageMap } from "./usage-map.ts";
 
 const PAGE_BYTES = 1024;
 const options = { pageCacheBytes: 1 << 18, pageBytes: PAGE_BYTES, freelistBytesMax: PAGE_BYTES };
-const ROWS = 7000;
+/** A row takes four pages, and a part of the map covers 8192 pages. */
+const [ROWS, PARTS] = testShare < 1 ? [2200, 2] : [7000, 4];
 
 class CountingFile extends MemoryFile {
   readBytes = 0;
@@ -37,7 +39,8 @@ function fileWithFreePages(from = 0, to = ROWS / 2) {
   const file = new MemoryFile();
   const tree = TreeFile.open(file, options);
   change(tree, (bucket) => {
-    for (let n = 0; n < ROWS; n++) bucket.put(keyOf(n), new Uint8Array(4000).fill(n));
+    const value = new Uint8Array(4000);
+    for (let n = 0; n < ROWS; n++) bucket.put(keyOf(n), value.fill(n));
   });
   change(tree, (bucket) => {
     for (let n = from; n < to; n++) bucket.delete(keyOf(n));
@@ -66,7 +69,7 @@ function usageMapOf(tree) {
 
 test("a file with a long freelist opens without reading its tree", () => {
   const { file, tree } = fileWithFreePages();
-  expect(usageMapOf(tree).partCount).toBeGreaterThan(3);
+  expect(usageMapOf(tree).partCount).toBeGreaterThanOrEqual(PARTS);
   const again = reopen(file.content());
   expect(again.readPages).toBeLessThan(10);
   expect(again.tree.freeBytes()).toBe(tree.freeBytes());
@@ -93,7 +96,7 @@ test("a commit writes only the parts of the map that changed", () => {
   const buffers = change(tree, put).runs.flatMap((run) => run.buffers);
   // Tree pages start with their own ID, and the rest are one part and the directory.
   const treePages = buffers.filter((bytes) => bytes[8] === 1 || bytes[8] === 2).length;
-  expect(usageMapOf(tree).partCount).toBeGreaterThan(3);
+  expect(usageMapOf(tree).partCount).toBeGreaterThanOrEqual(PARTS);
   expect(buffers.length - treePages).toBe(2);
 });
 

@@ -1,12 +1,14 @@
 import { expect, test } from "bun:test";
 import { TreeCheck } from "../bbolt/index.ts";
 import { FaultDisk, PowerCut } from "../io/testing/fault-disk.ts";
+import { testShare } from "../io/testing/test-seed.ts";
 import type { Database } from "./index.ts";
 import { openTestDatabase } from "./testing/open-test-database.ts";
 import { removeRevision } from "./testing/remove-revision.ts";
 
 const ROWS = 90;
-const value = (main: number, sub: number) => new Uint8Array(700).fill(main * 16 + sub);
+const VALUE_BYTES = testShare < 1 ? 150 : 700;
+const value = (main: number, sub: number) => new Uint8Array(VALUE_BYTES).fill(main * 16 + sub);
 
 /** Applies entry `index`, which writes `ROWS` rows and is spilled `spills` times. */
 function applyEntry(database: Database, index: number, spills: number, afterSpill = () => {}) {

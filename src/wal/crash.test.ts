@@ -4,14 +4,14 @@ import { expect, test } from "bun:test";
 import { listContents } from "../io/index.ts";
 import { FaultDisk, PowerCut } from "../io/testing/fault-disk.ts";
 import { SeededRandom } from "../io/testing/seeded-random.ts";
-import { forEachSeed, isTried } from "../io/testing/test-seed.ts";
+import { forEachSeed, isTried, testShare } from "../io/testing/test-seed.ts";
 import type { Entry, HardState } from "../raft/index.ts";
 import { type WalRecovery, WriteAheadLog } from "./index.ts";
 import { newestSnapshotMark, recoverLog } from "./recovery.ts";
 
 const DIRECTORY = "/member/wal";
 const METADATA = { memberId: 5n, clusterId: 6n };
-const SEEDS = Number(process.env.CAIRN_WAL_CRASH_SEEDS ?? 50);
+const SEEDS = Number(process.env.CAIRN_WAL_CRASH_SEEDS ?? (testShare < 1 ? 25 : 50));
 
 /** Raft's log as it should be after some number of appends. */
 interface LogState {

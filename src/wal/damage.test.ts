@@ -2,7 +2,7 @@
 import { expect, test } from "bun:test";
 import fc from "fast-check";
 import { FaultDisk } from "../io/testing/fault-disk.ts";
-import { isTried, runs } from "../io/testing/test-seed.ts";
+import { isTried, runs, testShare } from "../io/testing/test-seed.ts";
 import type { Entry } from "../raft/index.ts";
 import { startState } from "./chain.ts";
 import { WalDamage, type WalRecovery, WriteAheadLog } from "./index.ts";
@@ -106,7 +106,7 @@ test("a sector of zeros before the newest proof of a sync is damage, also in the
     const original = files.get(newest)!;
     const used = original.length - [...original].reverse().findIndex((byte) => byte !== 0);
     const whole = summary(openBytes(files) as WalRecovery);
-    for (let at = 0; at + 96 < used; at += 8) {
+    for (let at = 0; at + 96 < used; at += testShare < 1 ? 40 : 8) {
       const changed = original.slice();
       changed.fill(0, at, Math.min(at + 64, used - 96));
       const opened = openBytes(new Map(files).set(newest, changed));
@@ -401,8 +401,9 @@ test("opened from a later index, a changed byte before it is not read, one after
   expect(openFrom(headersOnly, from)).toBe(whole);
   const end = starts[20]! + 96 + new DataView(original.buffer).getUint32(starts[20]! + 8, true);
   const all = openFrom(files, 0);
+  const stride = testShare < 1 ? 19 : 3;
   let passed = 0;
-  for (let at = 0; at < end; at += 3) {
+  for (let at = 0; at < end; at += stride) {
     const changed = original.slice();
     changed[at]! ^= 1 << (at % 8);
     const fromStart = openFrom(new Map(files).set(name, changed), 0);
@@ -422,7 +423,7 @@ test("opened from a later index, a changed byte before it is not read, one after
       if (at >= starts[1]! && at < starts[18]!) expect(opened).toBe(whole);
     }
   }
-  expect(passed).toBeGreaterThan(end / 6);
+  expect(passed).toBeGreaterThan(end / stride / 2);
 });
 
 test("a restart point that is damaged, cut off, or of another time or log changes nothing", () => {
@@ -437,6 +438,7 @@ test("a restart point that is damaged, cut off, or of another time or log change
       .value!.slice(400, 496),
   );
   for (let at = 0; at < point.length; at++) {
+    if (!isTried(at)) continue;
     const changed = point.slice();
     changed[at]! ^= 1 << (at % 8);
     others.push(changed);

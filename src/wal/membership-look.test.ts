@@ -3,6 +3,7 @@ import { expect, test } from "bun:test";
 import fc from "fast-check";
 import { ENTRY_COMMAND, ENTRY_MEMBERSHIP } from "../base/entry-kind.ts";
 import { FaultDisk } from "../io/testing/fault-disk.ts";
+import { testShare } from "../io/testing/test-seed.ts";
 import { membershipEntriesAfter, WriteAheadLog } from "./index.ts";
 import { seemsWithoutMembershipChange } from "./membership-look.ts";
 
@@ -62,7 +63,7 @@ test("the quick look finds no change only where there is none, and nearly always
     }
   };
   fc.assert(fc.property(fc.array(batch, { minLength: 1, maxLength: 30 }), look), {
-    numRuns: 60,
+    numRuns: testShare < 1 ? 20 : 60,
   });
   expect(none).toBeGreaterThan(100);
   expect(seen).toBeGreaterThan(none * 0.8);
