@@ -1,6 +1,13 @@
 import { expect, spyOn, test } from "bun:test";
 import { utf8, utf8Text } from "../base/bytes.ts";
-import { branch, bucketEntry, builtFile, builtTree, leaf } from "./testing/built-pages.ts";
+import {
+  branch,
+  bucketEntry,
+  builtFile,
+  builtTree,
+  leaf,
+  PAGE_BYTES,
+} from "./testing/built-pages.ts";
 import { TreeFile } from "./tree-file.ts";
 
 const KEYS = ["b", "d", "f", "h", "j"];
@@ -71,4 +78,15 @@ test("a key before all others is not found, and peeks within one leaf read it on
     [true, 2],
     [true, 3],
   ]);
+});
+
+test("a peek after failed ones does not use the leaf whose memory they have overwritten", () => {
+  const file = builtFile([branch({ a: 4, m: 5 }), leaf("a"), leaf(["a", utf8("?")])]);
+  file.writeAt(Uint8Array.of(9), 0, 1, 5 * PAGE_BYTES);
+  const root = TreeFile.open(file, { pageCacheBytes: 1 << 16 })
+    .beginRead()
+    .root();
+  root.peek(utf8("a"));
+  for (let i = 0; i < 2; i++) expect(() => root.peek(utf8("m"))).toThrow("wrong page ID");
+  expect(root.peek(utf8("a"))).toEqual(utf8("v"));
 });

@@ -1,4 +1,4 @@
-import { describe, expect, test } from "bun:test";
+import { describe, expect, mock, spyOn, test } from "bun:test";
 import fc from "fast-check";
 import { runSteps } from "../base/budget.ts";
 import { runs } from "../io/testing/test-seed.ts";
@@ -11,6 +11,7 @@ import {
   freelistPageCount,
 } from "./freelist-page.ts";
 import { FLAG_LEAF } from "./page.ts";
+import { PageBitmap } from "./page-bitmap.ts";
 import { bitmapOf, metaOf, PAGE_BYTES, withWords } from "./testing/built-pages.ts";
 
 /** The lowest run of `length` members, by trying every page. */
@@ -101,7 +102,8 @@ test("Freelist finds a far run in a scattered list after some tries, each bounde
   const freelist = new Freelist();
   for (let n = 0; n < 200_000; n++) freelist.addFree(2 + n * 2);
   for (let page = 500_000; page < 500_010; page++) freelist.addFree(page);
-  let tries = 1;
+  expect(freelist.allocate(10)).toBe(-1);
+  let tries = 2;
   while (freelist.allocate(10) !== 500_000) if (++tries > 100) expect.unreachable("not found");
   expect(tries).toBeGreaterThan(5);
 });
@@ -199,4 +201,45 @@ test("the free tail ends at the first four pages", () => {
   const freelist = new Freelist();
   for (let page = 2; page < 9; page++) freelist.addFree(page);
   expect([freelist.tailPages(9), freelist.tailPages(10)]).toEqual([5, 0]);
+});
+
+test.each([
+  [2, 0],
+  [511, 0],
+  [512, 600],
+])("later searches for %d pages look at %d of the short runs again", (length, revisited) => {
+  const freelist = new Freelist();
+  for (let n = 0; n < 600; n++) freelist.addFree(2 + 2 * n);
+  for (let n = 0; n < 2 * length; n++) freelist.addFree(2000 + n);
+  freelist.addFree(5000);
+  using probes = spyOn(PageBitmap.prototype, "runLength");
+  const search = () => {
+    probes.mockClear();
+    return [freelist.allocate(length), probes.mock.calls.length];
+  };
+  expect(search()).toEqual([2000, 601]);
+  // Neither releases that free nothing nor those of higher pages restart the search.
+  freelist.drop(6000);
+  freelist.settle(7, [6000]);
+  freelist.releaseLatest(7, () => false, mock());
+  for (const id of [6, 7]) freelist.release(id, mock());
+  expect([search(), search(), search()]).toEqual([
+    [2000 + length, revisited + 1],
+    [-1, revisited + 2],
+    [-1, revisited && revisited + 2],
+  ]);
+});
+
+test("an early release does nothing if no page is pending", () => {
+  const [freelist, freed] = [new Freelist(), mock()];
+  freelist.releaseLatest(7, () => true, freed);
+  expect(freed).not.toHaveBeenCalled();
+});
+
+test("a cut removes exactly the pages between the two high-water marks", () => {
+  const freelist = new Freelist();
+  const pages = [4, 5, 6, 7];
+  for (const page of pages) freelist.addFree(page);
+  freelist.cutTail(5, 7);
+  expect(pages.filter((page) => freelist.has(page))).toEqual([4, 7]);
 });

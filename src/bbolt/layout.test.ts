@@ -6,7 +6,10 @@ import { withBudget } from "../io/testing/with-budget.ts";
 import { TreeCheck } from "./check.ts";
 import { TailMove } from "./move-tail.ts";
 import { TreeScrub } from "./scrub.ts";
-import { branch, bucketEntry, builtTree, leaf } from "./testing/built-pages.ts";
+import { branch, bucketEntry, builtFile, builtTree, leaf } from "./testing/built-pages.ts";
+import { removeChecksums } from "./testing/edit-pages.ts";
+import { MemoryFile } from "./testing/memory-file.ts";
+import { TreeFile } from "./tree-file.ts";
 import { walkTree } from "./tree-walk.ts";
 
 const keyOf = (n) => `k${100 + n}`;
@@ -339,4 +342,66 @@ test("a scrub pauses in several buckets, and continues if its bucket has become 
   const empty = () =>
     layoutAfter(tree, 0.5, (root) => root.bucket(utf8("a")).sweep(EMPTY_BYTES, 9, () => "remove"));
   expect([() => {}, empty].map(pagesVisited)).toEqual([7, 6]);
+});
+
+test.each(["committed", "pending"])(
+  "a scrub continues if the deletion of its bucket is %s",
+  (state) => {
+    const content = builtFile([
+      leaf(bucketEntry("a", 4), bucketEntry("b", 8)),
+      branch({ a: 5, b: 6 }),
+      leaf("a"),
+      leaf(bucketEntry("b", 7)),
+      leaf("nested"),
+      leaf(),
+    ]).content();
+    removeChecksums(content);
+    const tree = TreeFile.open(new MemoryFile(content), { pageCacheBytes: 0 });
+    const pass = new TreeScrub(tree.beginAudit());
+    let write = tree.beginWrite();
+    const step = () => withBudget(0, () => pass.step(tree.beginRead(), () => write));
+    step();
+    write.root().deleteBucket(utf8("a"));
+    if (state === "committed") {
+      write.commitNow();
+      write = tree.beginWrite();
+    }
+    while (!step());
+    write.commitNow();
+    const check = new TreeCheck(tree.beginRead());
+    expect([check.run(), check.hasAllChecksums]).toEqual([[], true]);
+  },
+);
+
+test("a run that is nine tenths full is not extended, although a longer one would be fuller", () => {
+  const fill = (root) => {
+    for (const [n, bytes] of [930, 1090].entries()) root.put(utf8(keyOf(n)), sized(n, bytes)[1]);
+  };
+  expect(layoutAfter(builtTree([leaf()]), 0.9, fill)).toBe("(2) 1 1");
+});
+
+test("a cursor that stands in a deep tree starts over at either end, and passes emptied leaves", () => {
+  const root = threeLevels().beginWrite().root();
+  const removed = ALL.filter((n) => n < 10 || (n >= 20 && n < 40) || n >= 50);
+  for (const n of removed) root.delete(utf8(keyOf(n)));
+  const cursor = root.cursor();
+  const walk = (first, next) => {
+    const keys = [];
+    cursor.seek(utf8(keyOf(40)));
+    for (let more = cursor[first](); more; more = cursor[next]()) keys.push(utf8Text(cursor.key()));
+    return keys;
+  };
+  const expected = [10, 11, 12, 13, 40, 41, 42, 43].map(keyOf);
+  expect([walk("first", "next"), walk("last", "previous").reverse()]).toEqual([expected, expected]);
+});
+
+test("in a tree of two levels too, the neighbour of a thinned leaf is read before the commit", () => {
+  const write = builtTree([
+    branch({ a: 4, f: 5, m: 6 }),
+    leaf("a"),
+    leaf("f"),
+    leaf("m", "n"),
+  ]).beginWrite();
+  write.root().delete(utf8("n"));
+  expect(write.root().rootUnit().children.map(Boolean)).toEqual([false, true, true]);
 });

@@ -175,3 +175,11 @@ test.each([
   TreeFile.open(file, { pageCacheBytes: 0, ...options });
   expect(syncs).toHaveBeenCalledTimes(count);
 });
+
+test("a new file has the requested length and a valid freelist, which its commits keep", () => {
+  const file = new MemoryFile();
+  const tree = TreeFile.open(file, { pageCacheBytes: 0, initialBytes: 50_000 });
+  expect([file.sizeBytes(), new TreeCheck(tree.beginRead()).run()]).toEqual([50_000, []]);
+  tree.beginWrite().commitNow();
+  expect(readNewestMeta(file).freelistPageId).toBe(4);
+});

@@ -4,7 +4,7 @@ import { SeededRandom } from "../io/testing/seeded-random.ts";
 import { forEachSeed } from "../io/testing/test-seed.ts";
 import { Node } from "./node.ts";
 import { NO_CHECKSUM, Page } from "./page.ts";
-import { leaf, runOf } from "./testing/built-pages.ts";
+import { branch, leaf, runOf } from "./testing/built-pages.ts";
 
 test("the leaf after a full one gets no more memory than a large value needs", () => {
   const value = new Uint8Array(1_000_000).fill(7);
@@ -105,5 +105,41 @@ test.each([
     const { bytes } = spent;
     const next = leaf("b").nextLeaf(0, utf8("c"), new Uint8Array(valueBytes), spent);
     expect([next.bytes === bytes, utf8Text(next.key(0))]).toEqual([isReused, "c"]);
+  },
+);
+
+test("a growing leaf moves its memory rarely, and the next one has room for a little more from the start", () => {
+  const value = new Uint8Array(99);
+  const heapsUpTo = (count, node) => {
+    const heaps = new Set([node.bytes]);
+    while (node.count < count) {
+      node.insertLeaf(node.count, 0, utf8("k"), value);
+      heaps.add(node.bytes);
+    }
+    return heaps.size;
+  };
+  const full = new Node(true);
+  expect(heapsUpTo(160, full)).toBeLessThan(8);
+  expect(heapsUpTo(170, full.nextLeaf(0, utf8("k"), value))).toBe(1);
+});
+
+test.each([
+  ["value", () => leaf("a"), (node, bytes) => node.replaceValue(0, 0, bytes)],
+  ["key", () => branch({ a: 4 }), (node, bytes) => node.replaceKey(0, bytes)],
+])("a long %s can be replaced by a short one when the memory is full", (field, create, replace) => {
+  const node = create();
+  replace(node, new Uint8Array(2000));
+  replace(node, new Uint8Array(node.bytes.length - node[`${field}At`](0) - 2000));
+  replace(node, utf8("short"));
+  expect([utf8Text(node[field](0)), node.bytes.length]).toEqual(["short", 512]);
+});
+
+test.each([false, true])(
+  "writing a child does not change whether its parent has shrunk (%p)",
+  (hasShrunk) => {
+    const node = branch({ a: 4, b: 5, c: 6 });
+    if (hasShrunk) node.remove(0);
+    node.removeForSpill(0);
+    expect(node.shrunk).toBe(hasShrunk);
   },
 );

@@ -95,3 +95,17 @@ test("an audit accounts for provisional commits before it, and ignores a file th
   const audit = builtTree([leaf(), leaf()]).beginAudit();
   expect(scrubOf(audit, builtTree([leaf()]).beginRead())).toBe(true);
 });
+
+test("an audit misses a page in use that it has not visited, even if an earlier commit had dropped it", () => {
+  const tree = builtTree([leaf()]);
+  for (let round = 0; round < 4; round++) {
+    const read = tree.beginRead();
+    expect(() => tree.beginAudit().finish(read)).toThrow(
+      `page ${read.meta.rootPageId}: neither in use nor free`,
+    );
+    read.close();
+    const write = tree.beginWrite();
+    write.root().put(key(1), key(round));
+    write.commitNow();
+  }
+});

@@ -36,3 +36,11 @@ test("a bitmap behaves like a set", () => {
     }
   });
 });
+
+test("a set and its copy lose pages independently, and still find the others", () => {
+  const set = bitmapOf([40, 80, 120]);
+  const copy = set.copy();
+  set.remove(40);
+  copy.remove(80);
+  expect([set.next(0), copy.next(0), copy.next(41)]).toEqual([80, 40, 120]);
+});

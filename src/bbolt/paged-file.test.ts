@@ -1,10 +1,13 @@
 import { describe, expect, mock, spyOn, test } from "bun:test";
+import { utf8 } from "../base/bytes.ts";
 import { attempt, DiskError } from "../io/index.ts";
 import { FaultDisk } from "../io/testing/fault-disk.ts";
 import { commitSteps, joinRuns } from "./commit-plan.ts";
 import { NO_CHECKSUM } from "./page.ts";
+import { PageAdmission } from "./page-admission.ts";
 import { PagedFile } from "./paged-file.ts";
 import { branch, builtFile, leaf, PAGE_BYTES, runOf } from "./testing/built-pages.ts";
+import { UnwrittenPages } from "./unwritten-pages.ts";
 
 /** Returns a file with the branch 3, the leaves 4 to 9, a leaf of 32 pages at 10, and one of 33 pages at 42. */
 function setup() {
@@ -183,4 +186,70 @@ describe.each([
       ["preallocate", "write", "sync", "write", "sync", "truncate"].slice(0, failAt + 1),
     );
   });
+});
+
+test("a leaf enters the cache if it is read again within 2048 pages", () => {
+  const admittedOf = (count) => {
+    const admission = new PageAdmission();
+    const leaves = Array.from({ length: count }, (_, i) => ({ pageId: 2 + i, isLeaf: true }));
+    return [...leaves, ...leaves].filter((page) => admission.admits(page)).length;
+  };
+  expect([2048, 4096].map(admittedOf)).toEqual([2048, 0]);
+});
+
+test.each([
+  [10, 32, [10]],
+  [42, 33, [4]],
+])(
+  "the written leaf %d of %d pages displaces a recent one only if it is long",
+  (id, pageCount, expected) => {
+    const { disk, file, misses } = setup();
+    misses("page", [4, 5, 6, 7]);
+    const pages = new UnwrittenPages(PAGE_BYTES);
+    disk.readAt(pages.add(id, pageCount), 0, pageCount * PAGE_BYTES, id * PAGE_BYTES);
+    file.beginWriting(pages);
+    file.endWriting();
+    expect(misses("passingPage", [4, 5, id])).toEqual(expected);
+  },
+);
+
+test("a file whose syncs have ended is abandoned at once", () => {
+  const { disk, file } = setup();
+  const done = mock();
+  file.run(planOf([1]), mock(), mock(), null);
+  disk.completeSync();
+  file.abandon(new Error("abandoned"), done);
+  expect(done).toHaveBeenCalledTimes(1);
+});
+
+test("a programming error is taken neither for a failed write nor for a bad sector", () => {
+  const { disk, file } = setup();
+  for (const method of ["writeManyAt", "readAt"])
+    disk[method] = () => {
+      throw Object.assign(new TypeError("a bug"), { code: "EIO" });
+    };
+  expect(() => file.run(planOf([1]), mock(), mock(), null)).toThrow(TypeError);
+  expect(() => file.tryRead(new Uint8Array(1), 0)).toThrow(TypeError);
+});
+
+test("corruption is reported with the ways to recover", () => {
+  expect(setup().file.damage(4, "is bad").message).toMatch(
+    /^memory.db: page 4: is bad .*check the disk.*cairn util repair.*restore a snapshot/,
+  );
+});
+
+test("the hint at a corrupt page is a copy, also of a page in the middle of a buffer", () => {
+  const buffer = new Uint8Array(2 * PAGE_BYTES);
+  buffer.set(runOf(leaf("a"), 4), PAGE_BYTES);
+  const { unverified } = setup().file.checksumDamage(4, buffer.subarray(PAGE_BYTES));
+  buffer.fill(0);
+  expect(unverified.key(0)).toEqual(utf8("a"));
+});
+
+test("pages count as written only after the last of their writes", () => {
+  const { disk, file } = setup();
+  const writes = spyOn(disk, "writeManyAt");
+  const written = mock(() => writes.mock.calls.length);
+  file.runNow(planOf([200, 200]), written);
+  expect(written.mock.results).toMatchObject([{ value: 2 }]);
 });

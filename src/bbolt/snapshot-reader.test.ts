@@ -1,7 +1,18 @@
 import { expect, spyOn, test } from "bun:test";
+import { runSteps } from "../base/budget.ts";
 import { utf8 } from "../base/bytes.ts";
+import { TreeCheck } from "./check.ts";
+import { readFreePages } from "./free-pages.ts";
 import { readMetas } from "./open-file.ts";
-import { branch, bucketEntry, builtFile, leaf, PAGE_BYTES, runOf } from "./testing/built-pages.ts";
+import {
+  branch,
+  bucketEntry,
+  builtFile,
+  builtTree,
+  leaf,
+  PAGE_BYTES,
+  runOf,
+} from "./testing/built-pages.ts";
 import { MemoryFile } from "./testing/memory-file.ts";
 import { TreeFile } from "./tree-file.ts";
 
@@ -126,4 +137,75 @@ test("a file that was opened read-only cannot be copied, and a closed reader can
   read.close();
   for (const use of [() => read.root(), () => read.file, () => read.close()])
     expect(use).toThrow("the read transaction is open");
+});
+
+test.each([
+  ["freelist", PAGE_BYTES],
+  ["usage map", 0],
+])("a copy has an intact %s, even if the stored one is corrupt", (_, freelistBytesMax) => {
+  const file = builtFile(NODES);
+  const tree = TreeFile.open(file, { pageCacheBytes: 0, freelistBytesMax });
+  tree.beginWrite().commitNow();
+  const read = tree.beginRead();
+  const freePagesOf = ({ file, meta }) => runSteps(readFreePages(file, meta)).free.count;
+  const expected = freePagesOf(read);
+  file.writeManyAt([new Uint8Array(2 * PAGE_BYTES)], 14 * PAGE_BYTES);
+  const bytes = new Uint8Array(tree.sizeBytes());
+  tree.snapshotReader(read).read(bytes);
+  expect(
+    freePagesOf(
+      TreeFile.open(new MemoryFile(bytes), { pageCacheBytes: 0, readOnly: true }).beginRead(),
+    ),
+  ).toBe(expected);
+});
+
+test("a copy rejects a leaked page by the free pages in memory, if the stored list is lost", () => {
+  const file = builtFile([leaf(), leaf()]);
+  const { copy } = copying(file);
+  file.writeManyAt([new Uint8Array(PAGE_BYTES)], 2 * PAGE_BYTES);
+  expect(copy).toThrow("page 4: neither in use nor free");
+});
+
+test("a copy has the transaction of its state, and the one before it", () => {
+  const bytes = copying(builtFile(NODES, [], { transactionId: 7 })).copy();
+  expect(readMetas(new MemoryFile(bytes)).map(({ transactionId }) => transactionId)).toEqual([
+    7, 6,
+  ]);
+});
+
+test("bytes that failed their verification are not served in place of earlier ones", () => {
+  const file = builtFile([
+    leaf(bucketEntry("b", 4)),
+    branch({ a: 5, x: 259 }),
+    leaf(["a", new Uint8Array(253.5 * PAGE_BYTES)]),
+    leaf("x"),
+  ]);
+  file.writeAt(Uint8Array.of(9), 0, 1, 259 * PAGE_BYTES + 40);
+  const { stream, copy } = copying(file);
+  const root = copy(4 * PAGE_BYTES).subarray(3 * PAGE_BYTES);
+  expect(copy).toThrow("page 259: does not match its checksum");
+  const again = new Uint8Array(PAGE_BYTES);
+  stream.readAt(3 * PAGE_BYTES, again);
+  expect(again).toEqual(root);
+});
+
+test("a check with deferred leaves does not end before the offers do", () => {
+  const check = new TreeCheck(builtTree(NODES).beginRead());
+  check.deferLeaves(MAIN);
+  for (let i = 0; i < 20; i++) expect(check.advance()).toBe(false);
+  check.endOffers();
+  expect(check.run()[0]).toStartWith("page 7: is not the version");
+});
+
+test("the search for the main bucket passes the buckets before it", () => {
+  const nodes = [
+    leaf(bucketEntry("a", 4), bucketEntry("b", 5)),
+    leaf("a"),
+    branch({ a: 6, x: 7 }),
+    leaf("a"),
+    leaf("x"),
+  ];
+  const { copy, pagesRead } = copying(builtFile(nodes));
+  copy();
+  expect(pagesRead()).not.toContain("7");
 });

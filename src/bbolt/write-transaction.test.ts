@@ -16,6 +16,7 @@ import {
 } from "./testing/built-pages.ts";
 import { MemoryFile } from "./testing/memory-file.ts";
 import { TreeFile } from "./tree-file.ts";
+import { UnwrittenPages } from "./unwritten-pages.ts";
 import { growthStepBytes } from "./write-transaction.ts";
 
 const MIB = 2 ** 20;
@@ -287,4 +288,37 @@ test("the commit after a provisional one does not overwrite the durable meta pag
   const tree = TreeFile.open(file, { pageCacheBytes: 0 });
   for (const isProvisional of [true, false]) commit(tree, KEY, isProvisional);
   expect(readMetas(file).map(({ transactionId }) => transactionId)).toEqual([4, 1]);
+});
+
+test("a freelist has room for all of its pages, on both sides of a full page", () => {
+  for (let count = 122; count <= 130; count++) {
+    const file = builtFile([leaf(["k", new Uint8Array((count - 0.5) * PAGE_BYTES)])]);
+    TreeFile.open(file, { pageCacheBytes: 0, freelistBytesMax: 0 }).beginWrite().commitNow();
+    const tree = TreeFile.open(file, { pageCacheBytes: 0 });
+    commit(tree, KEY);
+    expect(readNewestMeta(file).freelistPageId).not.toBe(NO_FREELIST);
+    expectAccounted(tree);
+  }
+});
+
+test.each([0, PAGE_BYTES])(
+  "a long free tail is cut and not listed, with a freelist of at most %d bytes",
+  (freelistBytesMax) => {
+    const file = builtFile([leaf()], [], { pageCount: 300, freelistPageId: NO_FREELIST });
+    file.preallocate(300 * PAGE_BYTES);
+    const tree = TreeFile.open(file, { pageCacheBytes: 0, freelistBytesMax });
+    tree.beginWrite().commitNow();
+    expect(tree.sizeBytes() / PAGE_BYTES).toBe(freelistBytesMax === 0 ? 5 : 4);
+    expectAccounted(tree);
+  },
+);
+
+test("a commit returns the memory of its pages once they are written, and a rollback ends all planning", () => {
+  const tree = builtTree([leaf()]);
+  using cleared = spyOn(UnwrittenPages.prototype, "clear");
+  commit(tree, KEY);
+  expect(cleared).toHaveBeenCalledTimes(1);
+  const write = tree.beginWrite();
+  write.rollback();
+  expect(() => write.plan()).toThrow("takes changes");
 });
