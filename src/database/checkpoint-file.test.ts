@@ -1,4 +1,4 @@
-import { describe, expect, mock, test } from "bun:test";
+import { describe, expect, mock, spyOn, test } from "bun:test";
 import { utf8, utf8Text } from "../base/bytes.ts";
 import { FaultDisk } from "../io/testing/fault-disk.ts";
 import { watchOpenFiles } from "../io/testing/open-files.ts";
@@ -102,4 +102,12 @@ test("a reader takes an error of the disk for the end of the file", () => {
   expect([read(), read()]).toEqual([2, 0]);
   reader.close();
   expect([CheckpointFile.open(disk, "missing"), openFiles()]).toEqual([undefined, []]);
+});
+
+test("reading a checkpoint needs no write access", () => {
+  const disk = new FaultDisk();
+  CheckpointFile.create(disk, "index").finishNow();
+  const open = spyOn(disk, "open");
+  CheckpointFile.open(disk, "index");
+  expect(open.mock.calls).toEqual([["index", { readOnly: true }]]);
 });

@@ -1,5 +1,5 @@
 // Tests when commits begin, and how snapshots, replacements and failures interact with them.
-import { expect, mock, test } from "bun:test";
+import { expect, mock, spyOn, test } from "bun:test";
 import { utf8 } from "../base/bytes.ts";
 import { TreeFile } from "../bbolt/index.ts";
 import { DiskError } from "../io/index.ts";
@@ -379,4 +379,52 @@ test("a defragmentation waits for the spill of an entry that has finished", () =
   database.spill(() => {});
   database.releaseCommits();
   expect(withBudget(0, () => database.beginDefragmentation().step())).toBe("waiting");
+});
+
+test("a caller that arrives during a commit is not called back by that commit", () => {
+  const { disk, database, events, note, write, settle } = setup();
+  for (const name of ["first", "second"]) {
+    write();
+    database.commit(note(name));
+  }
+  while (events.length === 0) disk.step();
+  expect([events.splice(0), settle()]).toEqual([["first"], ["second"]]);
+});
+
+test("a snapshot does not read the leaves of the key bucket a second time for its check", () => {
+  const { database, write } = setup();
+  for (let i = 0; i < 20; i++) write(3800);
+  database.commitNow();
+  const snapshot = database.openSnapshot();
+  const reads = spyOn(snapshot.transaction.file, "readPage");
+  snapshot.read(new Uint8Array(snapshot.totalBytes));
+  expect(reads.mock.calls.length).toBeLessThan(10);
+});
+
+test("a file that lacks one of the buckets gets it when it is opened", () => {
+  const { disk, database } = setup();
+  database.close();
+  const write = TreeFile.open(disk.open("db"), { pageCacheBytes: 0 }).beginWrite();
+  write.root().deleteBucket(utf8("alarm"));
+  write.commitNow();
+  expect(openTestDatabase(disk).cursor("alarm").first()).toBe(false);
+});
+
+test("a commit that waits for a suspension is not overdue", () => {
+  const { database } = setup();
+  database.suspend(() => {});
+  database.commit();
+  expect(database.isCommitOverdue()).toBe(false);
+});
+
+test("a defragmentation commits a large batch early, and continues while pages can be released", () => {
+  const database = openTestDatabase();
+  const defragmentation = database.beginDefragmentation();
+  const step = (units) => withBudget(units, () => defragmentation.step());
+  spyOn(database, "hasManyChangedPages").mockReturnValueOnce(true);
+  expect([step(0), step(0)]).toEqual(["waiting", "more"]);
+  using pending = spyOn(TreeFile.prototype, "hasPagesToRelease").mockReturnValue(true);
+  for (let i = 0; i < 12; i++) expect(step(400)).toBe("waiting");
+  pending.mockReturnValue(false);
+  expect(Array.from({ length: 9 }, () => step(400)).at(-1)).toBe("done");
 });

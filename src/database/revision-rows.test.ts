@@ -1,6 +1,7 @@
 import { expect, spyOn, test } from "bun:test";
 import { budget } from "../base/budget.ts";
 import { bytesToHex, EMPTY_BYTES, utf8, utf8Text } from "../base/bytes.ts";
+import { ChunkLoan } from "../base/chunk-loan.ts";
 import { DAMAGE_ADVICE } from "../bbolt/index.ts";
 import { FaultDisk } from "../io/testing/fault-disk.ts";
 import { LONG_ROW_BYTES, RevisionBuffer } from "./revision-buffer.ts";
@@ -157,4 +158,17 @@ test.each([
   expect(new Set(mains.map((main) => database.getRevision(main, 0, peeks).buffer)).size).toBe(
     count,
   );
+});
+
+test("short rows share chunks, which a buffer returns when it is cleared", () => {
+  const buffer = new RevisionBuffer();
+  using taken = spyOn(ChunkLoan.prototype, "take");
+  using returned = spyOn(ChunkLoan.prototype, "returnAll");
+  const values = Array.from({ length: 40 }, (_, n) =>
+    new Uint8Array(n % 10 === 0 ? LONG_ROW_BYTES : 8192).fill(n),
+  );
+  for (const [main, value] of values.entries()) buffer.append(main, 0, false, value, value.length);
+  expect(values.map((_, main) => buffer.get(main, 0))).toEqual(values);
+  buffer.clear();
+  expect([taken.mock.calls.length, returned.mock.calls.length]).toEqual([3, 1]);
 });

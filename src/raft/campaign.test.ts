@@ -317,3 +317,45 @@ test("a repeated vote is not merged with an acknowledgment", () => {
   member.raft.step(request);
   expect(kinds(member)).toEqual(["append-accepted 2", "vote-response 2"]);
 });
+
+test("a campaign that is not allowed is tried again only after another timeout", () => {
+  const change = { term: 1, index: 2, kind: ENTRY_MEMBERSHIP, data: utf8("update 2") };
+  const member = after(
+    {},
+    append({ from: 2, term: 1, previous: [1, 1], commit: 2, entries: [change] }),
+  );
+  member.tick(10);
+  member.settle();
+  const roleAfter = (ticks) => member.tick(ticks) ?? member.raft.role;
+  expect([9, 1].map(roleAfter)).toEqual(["follower", "pre-candidate"]);
+});
+
+test("a leader ignores a report that it is down itself", () => {
+  const member = after({}, startCampaign, PRE_VOTE, votes(3));
+  member.raft.reportDown(1n, [2n, 3n]);
+  expect(member.status).toMatchObject({ role: "leader", leader: 1n });
+});
+
+test("no pre-vote is granted from the moment at which a vote is being synced", () => {
+  const member = after({}, vote({ ...UP_TO_DATE, from: 2, term: 2 }));
+  member.isDiskSlow = true;
+  member.settle();
+  member.raft.step(preVote({ ...UP_TO_DATE, term: 3 }));
+  expect(kinds(member)).toEqual([]);
+});
+
+test("the wait for other disks does not depend on how long a member has been running", () => {
+  const ticksToGrant = (ticksBefore) => {
+    const member = after({}, suspend(true), ticksBefore, vote({ ...UP_TO_DATE, from: 2, term: 2 }));
+    member.isDiskSlow = true;
+    member.settle();
+    member.tick();
+    member.sync();
+    return Array.from({ length: 9 }).findIndex(() => {
+      member.raft.step(preVote({ ...UP_TO_DATE, term: 3 }));
+      member.tick();
+      return kinds(member).includes("pre-vote-response 3");
+    });
+  };
+  expect([0, 50].map(ticksToGrant)).toEqual([7, 7]);
+});

@@ -118,3 +118,12 @@ test.each([
   world.member.raft.setFull(false);
   expect(next(world)).toBe(expected);
 });
+
+test("a full follower that has dropped entries still rejects an append that conflicts with its log", () => {
+  const member = new TestMember({ id: 1, terms: [1, 2] });
+  member.raft.setFull(true);
+  member.raft.step(append({ from: 2, term: 2, previous: [2, 2], entries: entriesOf([2], 3) }));
+  member.settle();
+  for (const index of [2, 3]) member.raft.step(append({ from: 2, term: 2, previous: [index, 1] }));
+  expect(member.settle()).toMatchObject([{ kind: "append-rejected", index: 2 }]);
+});

@@ -4,6 +4,7 @@ import { ENTRY_MEMORY_BYTES } from "../base/entry-kind.ts";
 import { NO_MEMBERS } from "./conf-change.ts";
 import type { Entry } from "./entry.ts";
 import { MemoryLog } from "./log-storage.ts";
+import { entriesOf } from "./testing/test-member.ts";
 
 test("MemoryLog knows what its entries take, through appends, overwriting, compaction and snapshots", () => {
   const step = fc.record({
@@ -44,4 +45,18 @@ test("MemoryLog knows what its entries take, through appends, overwriting, compa
       }
     }),
   );
+});
+
+test("MemoryLog has no snapshot at first, and then the first one with the highest index", () => {
+  const log = new MemoryLog();
+  expect(log.snapshot()).toBeNull();
+  for (const [term, index] of [1, 3, 3, 2].entries()) log.saveSnapshot({ index, term });
+  expect(log.snapshot()).toEqual({ index: 3, term: 1 });
+});
+
+test("MemoryLog knows the terms of its entries and of the one before them, and no others", () => {
+  const log = new MemoryLog();
+  log.beginAfter(4, 2);
+  log.append(entriesOf([3], 5));
+  expect([3, 4, 5, 6].map((index) => log.termAt(index))).toEqual([-1, 2, 3, -1]);
 });

@@ -5,7 +5,15 @@ import { ENTRY_MEMBERSHIP } from "./entry.ts";
 import { MemoryLog } from "./log-storage.ts";
 import { TestCluster } from "./testing/test-cluster.ts";
 import { configurationOf, entriesOf, TestMember } from "./testing/test-member.ts";
-import { accepted, append, heartbeat, ofKind, rejected, vote } from "./testing/test-messages.ts";
+import {
+  accepted,
+  append,
+  heartbeat,
+  heartbeatResponse,
+  ofKind,
+  rejected,
+  vote,
+} from "./testing/test-messages.ts";
 
 const REPORTS = [
   "reportUnreachable",
@@ -373,4 +381,88 @@ test("a commit index is handed out even if nothing can be applied yet", () => {
   raft.takeReady();
   raft.step(heartbeat({ from: 2, term: 1, commit: 1, tick: 0 }));
   expect(raft.takeReady()).toMatchObject({ hardState: { commit: 1 }, committed: [], messages: [] });
+});
+
+test.each([2, 8, 9, 17])("a leader of %d voters commits with exactly a majority", (count) => {
+  const leader = TestCluster.of(count).elect(1);
+  const index = leader.propose("a");
+  leader.settle();
+  for (let copies = 1; copies <= count; copies++) {
+    if (copies > 1) leader.raft.step(accepted({ from: count + 2 - copies, term: 1, index }));
+    expect(leader.raft.commit === index).toBe(2 * copies > count);
+  }
+});
+
+test("a Ready does not change after it was taken", () => {
+  const { raft } = new TestMember({ id: 1, terms: [1] });
+  raft.step(heartbeat({ from: 2, term: 1, commit: 1, tick: 0 }));
+  const ready = raft.takeReady();
+  raft.readIndex(1);
+  const [{ id }] = raft.takeReady().messages;
+  raft.step({ kind: "read-index-response", from: 2n, to: 1n, term: 1, id, index: 1 });
+  raft.readIndex(2);
+  raft.forgetLeader();
+  expect(ready).toMatchObject({ messages: [], reads: [], abortedReads: [] });
+  expect(raft.takeReady()).toMatchObject({ reads: [{ contexts: [1] }], abortedReads: [2] });
+});
+
+test("a late response to an earlier heartbeat does not take back the confirmation of a read", () => {
+  const leader = TestCluster.of(5).elect(1);
+  leader.raft.readIndex(7);
+  leader.settle();
+  for (const [from, readRound] of [
+    [2, 1],
+    [2, 0],
+    [3, 1],
+  ])
+    leader.raft.step(heartbeatResponse({ from, term: 1, readRound }));
+  leader.settle();
+  expect(leader.reads).toEqual([{ index: 1, contexts: [7] }]);
+});
+
+test("a rejection whose hint has no term is taken at its index", () => {
+  const cluster = TestCluster.of(3, { terms: [1, 1, 1] });
+  cluster.isolate(3);
+  const leader = cluster.elect(1);
+  leader.raft.step(rejected({ from: 3, term: 2, index: 3, hint: [2, 0] }));
+  expect(leader.settle()).toMatchObject([{ kind: "append", to: 3n, previousIndex: 2 }]);
+});
+
+test("a transfer to a member that already has all entries in flight sends nothing more", () => {
+  const leader = TestCluster.of(3).elect(1);
+  leader.propose("a");
+  leader.settle();
+  expect([leader.raft.transferLeadership(2n), leader.settle()]).toEqual([null, []]);
+});
+
+test("a snapshot must be synced even if the term stays the same", () => {
+  const { raft } = new TestMember({ id: 1, terms: [1] });
+  const snapshot = { index: 9, term: 1, configuration: raft.configuration };
+  raft.step({ kind: "snapshot", from: 2n, to: 1n, term: 1, snapshot });
+  expect(raft.takeReady()).toMatchObject({ snapshot, mustSync: true, messages: [] });
+});
+
+test("the status of a follower has sorted members and no progress", () => {
+  const { status } = new TestMember({ id: 1, voters: [10, 1, 2], learners: [30, 4] });
+  expect([status.configuration, status.progress]).toEqual([
+    configurationOf([1, 2, 10], [4, 30]),
+    [],
+  ]);
+});
+
+test("of an append that overlaps the log, only the new entries are written", () => {
+  const { raft } = new TestMember({ id: 1, terms: [1, 1] });
+  const entries = entriesOf([1, 1, 1]);
+  raft.step(append({ from: 2, term: 1, entries }));
+  expect(raft.takeReady().entries).toEqual(entries.slice(2));
+});
+
+test("a snapshot that ends at a conflicting, committed entry is not installed", () => {
+  const member = new TestMember({ id: 1, terms: [1], hardState: { term: 2, vote: 0n, commit: 1 } });
+  const snapshot = { index: 1, term: 2, configuration: member.raft.configuration };
+  member.raft.step({ kind: "snapshot", from: 2n, to: 1n, term: 2, snapshot });
+  expect([member.settle(), member.terms()]).toMatchObject([
+    [{ kind: "append-accepted", index: 1 }],
+    [1],
+  ]);
 });

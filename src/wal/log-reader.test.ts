@@ -3,6 +3,7 @@
 import { expect, spyOn, test } from "bun:test";
 import { runSteps } from "../base/budget.ts";
 import { FaultDisk } from "../io/testing/fault-disk.ts";
+import { FaultFile } from "../io/testing/fault-file.ts";
 import { SeededRandom } from "../io/testing/seeded-random.ts";
 import { forEachSeed } from "../io/testing/test-seed.ts";
 import { withBudget } from "../io/testing/with-budget.ts";
@@ -145,4 +146,18 @@ test("one call reads about 4 MiB, and takes nothing for committed before it has 
   expect([0, 1].map(() => runSteps(reader.read(2)))).toEqual([[entryAt(1)], [entryAt(2, 2)]]);
   world.log.leaveSegment(world.path(), () => {});
   expect(readBetween(world, 1, 2)).toEqual(["2:2"]);
+});
+
+test("a reader at the end of a large segment does not search all of its zeros", () => {
+  const world = new TestLog().commit(1);
+  world.disk.open(world.path()).preallocate(64e6);
+  using reads = spyOn(FaultFile.prototype, "readAt");
+  expect(readBetween(world, 0, 1)).toEqual(["1:1"]);
+  expect(Math.max(...reads.mock.calls.map(([, , , position]) => position))).toBeLessThan(5e6);
+});
+
+test("an entry that a corrupt batch has replaced is not returned if no other batch follows", () => {
+  const world = new TestLog().write([entryAt(1), entryAt(2)]).write([entryAt(1, 2)]);
+  world.log.markSynced();
+  expect(readBetween(world.edit(flipped(504)), 1, 2)).toEqual([null]);
 });

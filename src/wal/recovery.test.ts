@@ -16,8 +16,9 @@ import {
 import { RESTART_POINT } from "./restart-point.ts";
 import { segmentFileBytes } from "./segment-list.ts";
 import { segmentName } from "./segment-name.ts";
-import { readSnapshotFiles, saveSnapshotFile } from "./snapshot-file.ts";
+import { purgeSnapshotFiles, readSnapshotFiles, saveSnapshotFile } from "./snapshot-file.ts";
 import { cutAt, DIRECTORY, entryAt, flipped, TestLog, withHeader } from "./testing/test-log.ts";
+import { WalDamage } from "./wal-damage.ts";
 import { WriteAheadLog } from "./write-ahead-log.ts";
 
 const indexes = ({ entries }) => entries.map(({ index }) => index);
@@ -243,4 +244,75 @@ test("the quick look passes the idle marks of older segments", () => {
   const world = new TestLog({ segmentBytes: 1032 }).commit(3);
   world.log.markSynced();
   expect(seemsWithoutMembershipChange(world.commit(1).disk, DIRECTORY, 0, 4)).toBe(true);
+});
+
+test("a start after a crash writes exactly the last batch again, a mebibyte at a time", () => {
+  const { disk, log } = new TestLog().commit(1, 1_100_000);
+  using writes = spyOn(FaultFile.prototype, "writeAt");
+  makeLogDurable(disk, DIRECTORY);
+  expect(writes.mock.calls.map(([, , length]) => length)).toEqual([
+    2 ** 20,
+    log.writtenBytes - 2 ** 20,
+  ]);
+});
+
+test("copies of segments and snapshot files under longer names are ignored", () => {
+  const { file } = segmentName(0, 1);
+  const copies = [file, file.replace("wal", "snap")].flatMap((name) => [
+    `${name}.bak`,
+    `old-${name}`,
+  ]);
+  const disk = { list: () => [file, ...copies] };
+  expect([listSegments(disk, DIRECTORY).length, readSnapshotFiles(disk, DIRECTORY)]).toEqual([
+    1,
+    [],
+  ]);
+});
+
+test("corruption is reported with its consequence and the ways to recover", () => {
+  const world = new TestLog().commit(2).edit(flipped(415));
+  expect(() => world.recover()).toThrow(
+    /acknowledged writes.*cairn util repair.*restore the latest snapshot/,
+  );
+});
+
+test("a segment whose first batch is corrupt is passed exactly if all of its entries are applied", () => {
+  const world = new TestLog({ segmentBytes: 1032 }).commit(5).edit(flipped(130));
+  expect(world.verify()).toMatchObject({
+    verdict: "clean",
+    firstIndex: 4,
+    previous: { index: 3, term: 1 },
+  });
+  expect(indexes(world.recover(3, 0))).toEqual([4, 5]);
+  expect(() => world.recover(2)).toThrow(WalDamage);
+});
+
+test("a start removes the prepared segments of this release and of earlier ones", () => {
+  const { disk, log } = new TestLog();
+  log.close();
+  const before = disk.list(DIRECTORY);
+  for (const name of ["next.tmp", "unused.tmp"])
+    disk.open(`${DIRECTORY}/${name}`, { create: true });
+  recoverLog(disk, DIRECTORY, 0);
+  expect(disk.list(DIRECTORY)).toEqual(before);
+});
+
+test("snapshot files are ordered latest first, however the directory lists them", () => {
+  const names = [1, 2, 3].map((index) => segmentName(1, index).file.replace("wal", "snap"));
+  const disk = { list: () => [names[1], names[2], names[0]], remove() {} };
+  expect(purgeSnapshotFiles(disk, DIRECTORY, 1)).toEqual([names[1], names[0]]);
+});
+
+test("a start with little memory leaves the committed entries of any number of terms on disk", () => {
+  const world = new TestLog({ loadedBytesMax: 0 });
+  const termEnds = [];
+  for (let index = 1; index <= 4; index++) {
+    world.write([entryAt(index, index), entryAt(index + 1, index)], index);
+    termEnds.push({ index, term: index });
+    expect(recoverLog(world.disk, DIRECTORY, 0, 0, 0).recovered).toMatchObject({
+      unloaded: { termEnds },
+      entries: [entryAt(index + 1, index)],
+    });
+  }
+  expect(world.write([], 5).write([], 5).recover().entries).toEqual([]);
 });

@@ -198,8 +198,8 @@ test.each([
   for (let i = 0; i < 2; i++) {
     world.log.leaveSegment(world.path(), done);
     while (world.disk.step());
+    expect([done.mock.calls.length, world.verify().segments.length]).toEqual([1, 2]);
   }
-  expect([done.mock.calls.length, world.verify().segments.length]).toEqual([1, 2]);
 });
 
 test.each([
@@ -361,4 +361,42 @@ test("a batch that waits for a long sync needs no probe", () => {
   world.commit(1);
   while (world.disk.step());
   expect(world.log.syncedIndex()).toBe(2);
+});
+
+test("the first batch of a segment is not acknowledged if only the sync of its name fails", () => {
+  const { disk, log, failures } = new TestLog({ segmentBytes: 1032 }).commit(3);
+  disk.inject({ operation: "sync-directory", effect: { kind: "fail", code: "EIO" } });
+  const done = mock();
+  log.append([entryAt(4)], null);
+  log.flush(done);
+  expect([failures, done.mock.calls, log.syncedIndex()]).toEqual([["EIO"], [], 3]);
+});
+
+test("after a failed write, not even the callers of the batch before are called, and no timer is left", () => {
+  const clock = new SimClock();
+  const { disk, log, failures } = new TestLog({ clock });
+  disk.syncMode = "step";
+  const done = mock();
+  for (const index of [1, 2]) {
+    log.append([entryAt(index)], null);
+    log.flush(done);
+  }
+  disk.inject({ operation: "write", effect: { kind: "fail", code: "EIO" } });
+  disk.step();
+  expect([failures, done.mock.calls, clock.pendingCount]).toEqual([["EIO"], [], 0]);
+  expect(disk.exists("/member/wal/next.tmp")).toBe(false);
+});
+
+test("a callback that flushes again returns before the next callback runs", () => {
+  const { log } = new TestLog();
+  const events = [];
+  const write = (index) => {
+    log.append([entryAt(index)], null);
+    log.flush(() => {
+      if (index < 3) write(index + 1);
+      events.push(index);
+    });
+  };
+  write(1);
+  expect(events).toEqual([1, 2, 3]);
 });

@@ -1,8 +1,13 @@
 import { expect, test } from "bun:test";
-import { encoded, encodePutRequest, errTimeout } from "../../api/index.ts";
+import { encoded, encodePutRequest, encodeTxnRequest, errTimeout } from "../../api/index.ts";
 import { EMPTY_BYTES, utf8 } from "../../base/bytes.ts";
 import { RecordingLogger } from "../../io/testing/recording-logger.ts";
-import { CommandKind, encodeCommand, PendingResponse } from "../../state/machine/index.ts";
+import {
+  CommandKind,
+  encodeCommand,
+  methodOfCommand,
+  PendingResponse,
+} from "../../state/machine/index.ts";
 import { ApplyObserver } from "./apply-observer.ts";
 
 function setup() {
@@ -70,4 +75,24 @@ test.each([
   );
   observer.observe(CommandKind.put, reply, 1, putOf("slow"));
   expect(logger.lines[0].fields.response).toBe(expected);
+});
+
+test("the size of a response whose records are not read yet is that of its outline", () => {
+  const { observer, logger } = setup();
+  const reply = Object.create(PendingResponse.prototype, {
+    hasManyOperations: { value: false },
+    outline: { value: { header: { revision: 5 } } },
+  });
+  observer.observe(CommandKind.put, reply, 1, putOf("slow"));
+  expect(logger.lines[0].fields.response).toBe("size:4");
+});
+
+test("a slow command without an RPC is logged too, and a long one with 4096 characters", () => {
+  const { observer, logger } = setup();
+  const success = Array(500).fill({ request_put: { key: utf8("key") } });
+  const data = encodeCommand(CommandKind.txn, 0, 0, "", 0, encoded(encodeTxnRequest, { success }));
+  const internal = Object.values(CommandKind).find((kind) => !methodOfCommand(kind));
+  observer.observe(internal, {}, 1, data);
+  const { request, response } = logger.lines[0].fields;
+  expect([request.length, response]).toEqual([4096, "size:0"]);
 });

@@ -534,3 +534,82 @@ test.each([
   clock.advance(0);
   expect(onTurn).toHaveBeenCalledTimes(2);
 });
+
+test("a sync that ends at once starts no turn inside the running one", () => {
+  const { onTurn, propose, places } = leading();
+  onTurn.mockClear();
+  propose("a");
+  expect([places(), onTurn.mock.calls.length]).toEqual([{ log: "a" }, 1]);
+});
+
+test("a turn delivers the due ticks before it takes raft's work", () => {
+  const { clock, wal, sent, propose, places } = leading();
+  wal.flush.mockImplementation(() => {});
+  propose("a");
+  places();
+  clock.stand(100);
+  sent.length = 0;
+  wal.flush.mock.lastCall[0]();
+  expect(ofKind(sent, "heartbeat").map(({ to }) => to)).toEqual([8n, 9n]);
+});
+
+test("a leader charges the budget for writing an entry, and for each copy that it sends", () => {
+  const { propose, places } = leading();
+  const before = budget.total;
+  propose("x".repeat(10_240));
+  places();
+  // Member 9 has not responded yet, so only member 8 gets the entry.
+  expect(budget.total - before).toBeCloseTo(22, 0);
+});
+
+test("proposals wait during a transfer of leadership, and then go to the successor", () => {
+  const { node, propose, places, receive } = leading();
+  node.raft.transferLeadership(8n);
+  expect([propose("a"), places()]).toEqual([null, { held: "a" }]);
+  receive(heartbeat({ ...FROM_PEER, term: 3 }));
+  expect(places()).toEqual({ sent: "a" });
+});
+
+test("a stop cancels the delayed notice of a commit", () => {
+  const { clock, loop, receive } = busy();
+  receive(accepted({ ...FROM_PEER, index: 9 }));
+  expect(clock.pendingCount).toBe(2);
+  loop.stop();
+  expect(clock.pendingCount).toBe(0);
+});
+
+test.each([
+  [false, [9, 10]],
+  [true, []],
+])(
+  "entries behind a snapshot are acknowledged once it is installed, unless the member has stopped (%p)",
+  (isStopped, expected) => {
+    const { node, loop, sent, receive, installSnapshot } = following();
+    const snapshot = { index: 9, term: 2, configuration: node.raft.configuration };
+    sent.length = 0;
+    receive({ kind: "snapshot", from: 8n, to: SELF, term: 2, snapshot });
+    receive(
+      append({
+        ...FROM_PEER,
+        previous: [9, 2],
+        entries: [{ term: 2, index: 10, kind: 0, data: EMPTY_BYTES }],
+      }),
+    );
+    expect(sent).toEqual([]);
+    if (isStopped) loop.stop();
+    installSnapshot.mock.lastCall[1]();
+    expect([sent.map(({ index }) => index), node.raft.pendingSnapshotIndex]).toEqual([
+      expected,
+      isStopped ? 9 : 0,
+    ]);
+  },
+);
+
+test("a lone leader, which has no timers, can be stopped", () => {
+  const { clock, loop, onTurn } = setup({ voters: [SELF] });
+  clock.advance(5000);
+  onTurn.mockClear();
+  loop.stop();
+  loop.receive([]);
+  expect(onTurn).not.toHaveBeenCalled();
+});

@@ -1,9 +1,13 @@
 import { expect, test } from "bun:test";
+import { EMPTY_BYTES } from "../../base/bytes.ts";
+import { silentLogger } from "../../io/index.ts";
 import { RecordingLogger } from "../../io/testing/recording-logger.ts";
 import { SimClock } from "../../io/testing/sim-clock.ts";
+import { RAFT_DEFAULTS } from "../../raft/index.ts";
 import { heartbeat } from "../../raft/testing/test-messages.ts";
 import { newTestLoop } from "../testing/test-loop.ts";
 import { newTestNode, SELF } from "../testing/test-node.ts";
+import { RaftNode } from "./raft-node.ts";
 
 function setup() {
   const clock = new SimClock();
@@ -79,4 +83,70 @@ test("a new leader neither counts as leading nor reads before it has applied its
   clock.advance(100);
   expect([isLeading, node.canReadNow(), clock.pendingCount]).toEqual([true, true, 0]);
   expect(loop.tickDelayMs()).toBeUndefined();
+});
+
+/** Returns a node that starts with ten committed entries, of which the database has the first `applied`. */
+function restarted(applied) {
+  const node = new RaftNode({
+    storage: {
+      memberId: SELF,
+      hardState: { term: 1, vote: 0n, commit: 10 },
+      previous: { index: 0, term: 0 },
+      unloaded: null,
+      baseIndex: 2,
+      entries: Array.from({ length: 10 }, (_, i) => ({
+        index: i + 1,
+        term: 1,
+        kind: 0,
+        data: EMPTY_BYTES,
+      })),
+      configuration: { voters: [SELF], learners: [] },
+      database: { appliedIndex: () => applied, appliedTerm: () => 1, sizeBytes: () => 0 },
+    },
+    settings: { ...RAFT_DEFAULTS, random: () => 0 },
+    logger: silentLogger,
+  });
+  node.storage.loading = {};
+  return node;
+}
+
+test("after a start, the database serves as the snapshot, and only later entries are backlog", () => {
+  const node = restarted(4);
+  const { storage, raft } = node;
+  expect(storage.snapshot()).toEqual({ index: 4, term: 1, configuration: raft.configuration });
+  expect([storage.baseIndex(), node.backlogBytes()]).toEqual([2, 6 * storage.bytesOf(1)]);
+});
+
+test.each([
+  ["nothing that is durable", {}, 9, 9],
+  ["what is not durable", { durable: 5 }, 6, 6],
+  ["what raft has not seen applied", { applied: 6 }, 7, 7],
+  ["the latest entries", { entriesKept: 4 }, 6, 6],
+  ["what a reader needs", { needed: 3 }, 4, 4],
+  ["on disk what a reader needs but does not fit", { needed: 3, fitting: 4 }, 4, 7],
+  ["on disk what a returning member may need", { wanted: 3 }, 4, 9],
+])("a compaction keeps %s", (_, facts, firstIndex, firstLoadedIndex) => {
+  const {
+    applied = 9,
+    durable = 8,
+    needed = Infinity,
+    wanted = Infinity,
+    entriesKept = 0,
+    fitting = 10,
+  } = facts;
+  const node = restarted(1);
+  const { storage, raft } = node;
+  raft.takeReady();
+  node.applied(applied);
+  const bytesMax = fitting * storage.bytesOf(1);
+  node.compact({ index: durable, term: 1 }, needed, wanted, {
+    entriesKept,
+    bytesKept: bytesMax,
+    bytesMax,
+  });
+  expect([storage.firstIndex(), storage.firstLoadedIndex(), storage.snapshot()]).toEqual([
+    firstIndex,
+    firstLoadedIndex,
+    { index: durable, term: 1, configuration: raft.configuration },
+  ]);
 });

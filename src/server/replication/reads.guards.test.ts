@@ -1,6 +1,6 @@
 // Tests what else can delay or fail a linearizable read: the fence, expired keys and corruption.
 import { expect, mock, test } from "bun:test";
-import { errCorrupt, errNoLeader, errTimeout } from "../../api/index.ts";
+import { errCorrupt, errNoLeader, errStopped, errTimeout } from "../../api/index.ts";
 import { RecordingLogger } from "../../io/testing/recording-logger.ts";
 import { SimClock } from "../../io/testing/sim-clock.ts";
 import { Reads } from "./reads.ts";
@@ -192,4 +192,11 @@ test.each([
   begin("wait");
   respond(0);
   expect(results).toEqual([outcome, ["wait", null]]);
+});
+
+test("a member that stops before its first read rejects later ones", () => {
+  const { reads, results, begin } = setup();
+  reads.stop();
+  begin("wait");
+  expect(results).toEqual([["wait", errStopped]]);
 });

@@ -234,3 +234,51 @@ test("CommittedLog continues with the same reader", () => {
     expect(runSteps(committed.read(commit - 20, 1e6))).toEqual(entries.slice(commit - 20, commit));
   expect(new Set(read.mock.contexts).size).toBe(1);
 });
+
+test("two reads of CommittedLog that overlap do not share a reader", () => {
+  const { disk, log, entries } = withSlowFollower();
+  let commit = 20;
+  const committed = new CommittedLog({ storage: log, commit: () => commit }, disk, DIRECTORY);
+  runSteps(committed.read(0, 1e6));
+  commit = 40;
+  const { read } = LogReader.prototype;
+  using _pausing = spyOn(LogReader.prototype, "read").mockImplementation(function* (index) {
+    yield;
+    return yield* read.call(this, index);
+  });
+  const reads = [0, 1].map(() => committed.read(20, 1e6));
+  for (const steps of reads) steps.next();
+  for (const steps of reads) expect(runSteps(steps)).toEqual(entries.slice(20, 40));
+});
+
+test("repeated requests for entries that are being loaded start no further read", () => {
+  const { clock, log, loads } = withSlowFollower();
+  for (let i = 0; i < 12; i++) log.entries(11 + (i % 2), 101, 1);
+  clock.advance(10);
+  expect(loads.count).toBe(2);
+});
+
+test.each([1, 2, 3])(
+  "a start with unloaded entries of %d terms continues behind the last of them",
+  (terms) => {
+    const termEnds = [1, 2, 3].slice(0, terms).map((term) => ({ index: 10 * term, term }));
+    const log = new StoredLog({
+      previous: { index: 0, term: 0 },
+      unloaded: { termEnds },
+      entries: [],
+    });
+    log.dropFromMemory(0, Infinity);
+    expect([log.firstIndex(), log.lastIndex(), log.termAt(10 * terms)]).toEqual([
+      1,
+      10 * terms,
+      terms,
+    ]);
+  },
+);
+
+test("the entry before a position that is being loaded gets a read of its own", () => {
+  const { clock, log, entries } = withSlowFollower();
+  for (const start of [21, 20]) log.entries(start, 101, 1);
+  clock.advance(10);
+  expect(log.entries(20, 101, 1)).toEqual([entries[19]]);
+});
