@@ -82,10 +82,9 @@ export class RestoreCoordinator {
         },
       );
     });
-    parts.peerRequests.register(FLUSH_REQUEST, (_from, _body, respond) => {
-      void parts.flushOwnArchive().then((isFlushed) => {
-        respond({ status: isFlushed ? 0 : GrpcCode.Unavailable, body: EMPTY_BYTES });
-      });
+    parts.peerRequests.register(FLUSH_REQUEST, async (_from, _body, respond) => {
+      const isFlushed = await parts.flushOwnArchive();
+      respond({ status: isFlushed ? 0 : GrpcCode.Unavailable, body: EMPTY_BYTES });
     });
   }
 
