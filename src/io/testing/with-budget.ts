@@ -39,3 +39,10 @@ export function runPaced<Result>(steps: Steps<Result>, slackUnits = 10, stepUnit
 export function* stepsOf(step: () => boolean): Steps<void> {
   while (!step()) yield;
 }
+
+/** Returns the units of the budget that a call spends. */
+export function unitsOf(work: () => unknown): number {
+  const before = budget.total;
+  work();
+  return budget.total - before;
+}

@@ -4,7 +4,7 @@
  * with a character for each byte.
  */
 import { ascending } from "../../base/ascending.ts";
-import { budget, runSteps, type Steps } from "../../base/budget.ts";
+import { budget, type Steps } from "../../base/budget.ts";
 
 export interface KeyInterval {
   readonly begin: string;
@@ -25,7 +25,8 @@ export class KeyIntervals {
   /** Adds many intervals at once, because each call takes time in proportion to the whole set. */
   add(more: readonly KeyInterval[]): void {
     const added = more.filter(({ begin, end }) => begin < end);
-    if (added.length > 0) runSteps(this.merge(added.sort((a, b) => ascending(a.begin, b.begin))));
+    // `runSteps` would renew the budget of a caller that works in steps, which might then never pause.
+    for (const _ of this.merge(added.sort((a, b) => ascending(a.begin, b.begin))));
   }
 
   /** Adds intervals that are not empty and are sorted by their beginning, such as those of another set. */

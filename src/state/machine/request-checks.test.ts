@@ -9,7 +9,7 @@ import {
 } from "../../api/index.ts";
 import { runSteps } from "../../base/budget.ts";
 import { utf8 } from "../../base/bytes.ts";
-import { runPaced } from "../../io/testing/with-budget.ts";
+import { runPaced, unitsOf } from "../../io/testing/with-budget.ts";
 import {
   checkPut,
   checkTxn,
@@ -97,8 +97,7 @@ test.each([put, remove, range])(
   (leaf) => {
     const branch = (name) => many(12, (i) => nested(many(12, (j) => leaf(`${name}${i}/${j}`))));
     const steps = checkTxnInSteps(txnOf([nested(branch("a"), branch("b"))]), 128);
-    // Sorting the deletes of one branch renews the budget.
-    const { result, units } = runPaced(steps, leaf === remove ? Infinity : 13, 20);
+    const { result, units } = runPaced(steps, 15, 20);
     expect(result).toBeNull();
     expect(units).toBeWithin(300, 700);
   },
@@ -125,4 +124,9 @@ test("a write that is not decoded gets the same results as a decoded one", () =>
     isReadOnlyTxn(txn),
   ];
   expect(resultsOf(received)).toEqual(resultsOf(received.map((request) => request.decoded())));
+});
+
+test("a transaction with one write in each branch needs no search for overlaps", () => {
+  const request = txnOf([put("a")], [remove("a")]);
+  expect(unitsOf(() => checkTxn(request, 128))).toBe(0);
 });
