@@ -1,6 +1,11 @@
 import { expect, mock, test } from "bun:test";
 import { utf8 } from "../base/bytes.ts";
 import { crc32c } from "../base/crc32c.ts";
+import {
+  META_FINISHED_COMPACTION,
+  META_SCHEDULED_COMPACTION,
+  revisionKey,
+} from "../database/index.ts";
 import { runPaced, stepsOf, withBudget } from "../io/testing/with-budget.ts";
 import { StoreLoader } from "./restore.ts";
 import { newTestStore, numbered } from "./testing/test-store.ts";
@@ -175,4 +180,38 @@ test("a sweep whose own revision is not durable yet commits it first", () => {
   put("a");
   database.commitNow();
   expect(compact(put(["a", "a"]))).toMatchObject({ removedRows: 2, keptRows: 1 });
+});
+
+test.each([4, 5, 6])(
+  "a sweep at %i changes no hash at any row, and is recorded in etcd's format",
+  (revision) => {
+    const { database, store, put, remove } = newTestStore();
+    put(["a", "b", "c"]);
+    put(["a", "b", "c", "c"]);
+    remove(["a", "b"]);
+    put(["d", "d"]);
+    put("c");
+    put("a");
+    store.scheduleCompaction(revision);
+    const hashes = () => [revision, 7].map((each) => hashAt(store, each));
+    const before = hashes();
+    while (store.isCompacting()) {
+      withBudget(100, () => store.compactionStep(1));
+      database.commitNow();
+      expect(hashes()).toEqual(before);
+    }
+    for (const key of [META_SCHEDULED_COMPACTION, META_FINISHED_COMPACTION]) {
+      expect(database.get("meta", key)).toEqual(revisionKey(revision, 0, false));
+    }
+  },
+);
+
+test("a store that takes over an index finishes its sweep", () => {
+  const { database, store, put } = newTestStore();
+  put("a");
+  store.scheduleCompaction(put("a"));
+  expect(newTestStore({ database, earlier: store }).compact()).toMatchObject({
+    removedRows: 1,
+    hashUsable: false,
+  });
 });

@@ -8,6 +8,8 @@ import type { Database } from "../database/index.ts";
 import { openTestDatabase } from "../database/testing/open-test-database.ts";
 import { removeRevision } from "../database/testing/remove-revision.ts";
 import { FaultDisk } from "../io/testing/fault-disk.ts";
+import { isTried } from "../io/testing/test-seed.ts";
+import { loadCheckpoint } from "./checkpoint/index.ts";
 import { encodeRecord, encodeTombstone } from "./record.ts";
 import { Store } from "./store.ts";
 import { checkpointSegment, checkpointSource } from "./testing/checkpoint-bytes.ts";
@@ -217,7 +219,9 @@ test("a checkpoint cut off or with any byte changed is ignored, never believed",
     flipped[at]! ^= 1 << (at % 8);
     damaged.push(flipped);
   }
-  for (const bytes of damaged) {
+  for (const [at, bytes] of damaged.entries()) {
+    expect(loadCheckpoint(checkpointSource(bytes), database, -1, 0, new Map())).toBeString();
+    if (!isTried(at >> 1)) continue;
     const ignored: string[] = [];
     const again = openStore(database, bytes, ignored);
     expect(again.indexSize()).toEqual(size);

@@ -3,6 +3,7 @@ import { budget, STEP_UNITS } from "../base/budget.ts";
 import { concatBytes, utf8 } from "../base/bytes.ts";
 import { BackendHash, Database } from "../database/index.ts";
 import { MemoryDisk } from "../io/index.ts";
+import { runs } from "../io/testing/test-seed.ts";
 import { longestStep } from "../io/testing/with-budget.ts";
 import type { KeyValueHashTask } from "./key-value-hash.ts";
 import { StoreLoader } from "./restore.ts";
@@ -75,7 +76,7 @@ const SHAPES: Record<string, Shape> = {
     itemUnits: 2000,
   },
   "one revision of many deletions": {
-    fill: (store) => putAndDelete(store, 5000),
+    fill: (store) => putAndDelete(store, Math.max(1500, runs(5000))),
     readUnits: 0,
     itemUnits: 600,
   },

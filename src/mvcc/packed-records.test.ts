@@ -214,3 +214,11 @@ test("lists are right across deleted keys, and across leaves with and without a 
       check(store, { from, to: KEYS, back: 0, limit, keysOnly: false });
   }
 });
+
+test("a block that exceeds the whole cache does not displace the others", () => {
+  const index = new KeyIndex({ hashSeed: 1 });
+  for (let i = 0; i < 126; i++) index.put(0, keyOf(i), 2, i, false, 0);
+  const blocks = new RecordBlocks(index, () => new Uint8Array(1), 1000);
+  const [small] = [2, 1].map((leaf) => blocks.find(leaf, LATEST, 32));
+  expect([small.bytes.length, blocks.find(2, LATEST, 1)]).toEqual([3, small]);
+});

@@ -3,7 +3,7 @@ import { concatBytes, prefixRangeEnd, utf8, utf8Text } from "../base/bytes.ts";
 import { openTestDatabase } from "../database/testing/open-test-database.ts";
 import { FaultDisk } from "../io/testing/fault-disk.ts";
 import { SeededRandom } from "../io/testing/seeded-random.ts";
-import { forEachSeed } from "../io/testing/test-seed.ts";
+import { forEachSeed, runs } from "../io/testing/test-seed.ts";
 import { runPaced, stepsOf, withBudget } from "../io/testing/with-budget.ts";
 import { KeyIndex } from "./key-index/index.ts";
 import { PrefixTotals } from "./prefix-totals.ts";
@@ -136,7 +136,7 @@ class World {
 }
 
 test("totals are what a recount finds, through all that changes, loads or replaces a store", () => {
-  forEachSeed(12, (seed) => {
+  forEachSeed(runs(12), (seed) => {
     const world = new World(seed);
     for (let i = 0; i < 400; i++) {
       world.step();

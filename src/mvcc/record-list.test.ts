@@ -39,3 +39,9 @@ test("a list is full at its size limit, and takes no blocks for another field", 
   expect([rooms, list.takesBlocks()]).toEqual([[4, 0], false]);
   expect(list.records()[0]).toBe(record);
 });
+
+test("no memory is allocated for a record that is not copied", () => {
+  const list = new RecordList();
+  list.add(new Uint8Array(4096));
+  expect(list.pieces().map(({ buffer }) => buffer.byteLength)).toEqual([3, 4096]);
+});

@@ -1,7 +1,8 @@
-import { expect, mock, test } from "bun:test";
+import { expect, mock, spyOn, test } from "bun:test";
 import { utf8 } from "../base/bytes.ts";
 import { META_SCHEDULED_COMPACTION, revisionKey } from "../database/index.ts";
-import { runPaced, stepsOf } from "../io/testing/with-budget.ts";
+import { runPaced, stepsOf, unitsOf, withBudget } from "../io/testing/with-budget.ts";
+import { KeyArena } from "./key-index/key-arena.ts";
 import { StoreLoader } from "./restore.ts";
 import { checkpointSegment, checkpointSource } from "./testing/checkpoint-bytes.ts";
 import { ALL_KEYS, newTestStore, numbered } from "./testing/test-store.ts";
@@ -134,3 +135,41 @@ test.each([
     }
   },
 );
+
+test.each([
+  [7, 1],
+  [8, 0],
+])("with the hash seed %i, two chosen keys collide %i times, and stay apart", (hashSeed, count) => {
+  const { database, store, put } = newTestStore();
+  put("0pmy85g");
+  for (const checkpoint of [undefined, checkpointSource(checkpointSegment(store))]) {
+    const loaded = newTestStore({ database, checkpoint, hashSeed }).store;
+    expect(loaded.getRecord(utf8("0pmy85g"))).toBeDefined();
+    using comparisons = spyOn(KeyArena.prototype, "equals");
+    expect([loaded.getRecord(utf8("0dx3suc")), comparisons.mock.calls.length]).toEqual([
+      undefined,
+      count,
+    ]);
+  }
+});
+
+test("a load that pauses everywhere prunes all keys, and allocates nothing for swept deletions", () => {
+  const { database, store, put, remove, compact } = newTestStore();
+  put([..."abcxyz"]);
+  compact(remove([..."xyz"]));
+  store.scheduleCompaction(put([..."abc"]));
+  const loader = new StoreLoader({ database });
+  while (!withBudget(0, () => loader.step()));
+  const { index } = loader.core(database);
+  expect([index.revisionCount(), index.idLimit()]).toEqual([3, 4]);
+});
+
+test("added rows that the checkpoint already has are not read", () => {
+  const { database, store, put } = newTestStore();
+  put("a");
+  const loader = new StoreLoader({
+    database,
+    checkpoint: checkpointSource(checkpointSegment(store)),
+  });
+  expect(unitsOf(() => loader.addRow(revisionKey(2, 0, false), utf8("?")))).toBe(0);
+});

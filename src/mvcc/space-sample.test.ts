@@ -1,8 +1,10 @@
-import { expect, test } from "bun:test";
+import { expect, spyOn, test } from "bun:test";
 import { budget } from "../base/budget.ts";
 import { utf8 } from "../base/bytes.ts";
+import { LeafProbe, revisionKey } from "../database/index.ts";
 import { openTestDatabase } from "../database/testing/open-test-database.ts";
-import { runPaced, stepsOf } from "../io/testing/with-budget.ts";
+import { runPaced, stepsOf, unitsOf } from "../io/testing/with-budget.ts";
+import { encodeTombstone } from "./record.ts";
 import { SpaceSample } from "./space-sample.ts";
 import { Store } from "./store.ts";
 import { newTestStore, numbered } from "./testing/test-store.ts";
@@ -152,4 +154,65 @@ test("of millions of keys, every second one is looked at, and about 20,000 are c
   expect(sample.result()).toEqual([
     { prefix: "a/", keys: 200 * copies, bytes: 20_000 * copies, errorBytes: 0 },
   ]);
+});
+
+const rowAt = (revision) => revisionKey(revision, 0, false);
+const recordOf = (name) => encodeTombstone(utf8(name));
+
+test.each([
+  ["an old version", rowAt(2), recordOf("a"), 1000],
+  ["a version of a deleted key", rowAt(2), recordOf("b"), 1000],
+  ["the current version", rowAt(4), recordOf("a"), 0],
+  ["a revision that did not change the key", rowAt(3), recordOf("a"), 0],
+  ["a revision before the key existed", rowAt(1), recordOf("a"), 0],
+  ["an unknown key", rowAt(0), recordOf("c"), 0],
+  ["a row of another bucket", rowAt(2).subarray(0, 8), recordOf("a"), 0],
+  ["a record that is cut off", rowAt(2), Uint8Array.of(10, 0x81), 0],
+  ["a key length of three bytes", rowAt(2), Uint8Array.of(10, 0x81, 0x80, 0, 97), 0],
+])("a probe that finds %s is checked against the index", (_, row, record, historyBytes) => {
+  const { database, store, put, remove } = newTestStore();
+  put(["a", "b"]);
+  remove("b");
+  put("a");
+  database.probedFile = () => ({ pageCount: 40, pageBytes: 4096 });
+  using visit = spyOn(LeafProbe.prototype, "visit");
+  visit.mockImplementation((page, visitor) => {
+    if (page !== 7) return [];
+    budget.spend(1);
+    visitor(row, record, 1000);
+    return [];
+  });
+  const sample = store.beginSpaceSample();
+  // A page in use costs at least 50 units, and each of the free ones a single unit.
+  expect(
+    runPaced(
+      stepsOf(() => sample.step()),
+      55,
+      2,
+    ).units,
+  ).toBeWithin(93, 97);
+  expect(sample.result()).toEqual([
+    { prefix: "", bytes: 52 + historyBytes, errorBytes: 0, keys: 1 },
+  ]);
+});
+
+test("the thousand largest prefixes are listed in any order of writing, and deleted keys are not counted", () => {
+  const { store, change, put, remove } = newTestStore();
+  const sizes = Array.from({ length: 1003 }, (_, i) => (i * 7) % 1003);
+  const zeros = new Uint8Array(1003);
+  change(
+    numbered(1003).map((name) => `${name}/`),
+    (each, key) => each.put(key, zeros.subarray(0, sizes.pop()), 0n),
+  );
+  put("k1000/gone");
+  remove("k1000/gone");
+  const sample = store.beginSpaceSample();
+  runPaced(
+    stepsOf(() => sample.step()),
+    60,
+  );
+  expect(sample.result().map(({ bytes }) => bytes)).toEqual(
+    Array.from({ length: 1000 }, (_, i) => 1058 - i),
+  );
+  expect(unitsOf(() => sample.result())).toBeCloseTo(1003 / 8);
 });

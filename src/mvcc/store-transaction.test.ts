@@ -2,6 +2,7 @@ import { expect, mock, test } from "bun:test";
 import { decodeKeyValue } from "../api/index.ts";
 import { utf8 } from "../base/bytes.ts";
 import { runPaced } from "../io/testing/with-budget.ts";
+import { encodeRecord } from "./record.ts";
 import { ALL_KEYS, newTestStore, numbered } from "./testing/test-store.ts";
 
 const A = utf8("a");
@@ -82,4 +83,38 @@ test("misuse of a transaction is caught", () => {
   transaction.end();
   expectRefused(A);
   expect(() => transaction.end()).toThrow("ends once");
+});
+
+test("no events are made if nobody wants them", () => {
+  const onChanges = mock();
+  newTestStore({ onChanges, wantsEvents: () => false }).put("a");
+  expect(onChanges.mock.calls).toEqual([[{ revision: 2, events: [] }]]);
+});
+
+test.each([127, 128, 129, 257])(
+  "a delete of %i keys counts and reports each once, and spares their neighbors",
+  (count) => {
+    const { store, put } = newTestStore();
+    put(["a", "j", ...numbered(count), "l"], 1, 7n);
+    const [transaction, leased] = [store.beginTransaction(), []];
+    expect(transaction.deleteKey(A)).toBe(true);
+    const { result } = runPaced(
+      transaction.deleteSteps(utf8("k"), utf8("l"), (key) => leased.push(key)),
+      40,
+    );
+    expect([result, leased, store.keyCount()]).toEqual([
+      count,
+      numbered(count).map((name) => utf8(name)),
+      2,
+    ]);
+  },
+);
+
+test.each([3, 20_000])("a value of %i bytes is taken from the middle of its request", (length) => {
+  const [transaction, bytes] = [
+    newTestStore().store.beginTransaction(),
+    new Uint8Array(length + 9).fill(7, 4, -5),
+  ];
+  transaction.putPart(A, bytes, 4, 4 + length, 0n);
+  expect(transaction.getRecord(A)).toEqual(encodeRecord(A, 2, 2, 1, bytes.slice(4, -5), 0n));
 });

@@ -213,3 +213,18 @@ test("a step before the first mark changes nothing, and the state at a step can 
   times.note(110, 3, NONE);
   expect([50, 105, 111].map((second) => at(second, 5))).toEqual([1, 3, 5]);
 });
+
+test.each([3, 5])(
+  "a step at revision %i does not affect times that begin after revision 5",
+  (revision) => {
+    const { times, at } = setup();
+    times.noteStep(revision);
+    times.note(100, 5, NONE);
+    expect([0, 99, 100, 101].map((second) => at(second, 8))).toEqual([
+      { knownFrom: 100 },
+      { knownFrom: 100 },
+      5,
+      8,
+    ]);
+  },
+);

@@ -3,6 +3,7 @@ import { concatBytes, utf8 } from "../../base/bytes.ts";
 import { CheckpointFile, type Database } from "../../database/index.ts";
 import { openTestDatabase } from "../../database/testing/open-test-database.ts";
 import { FaultDisk, PowerCut } from "../../io/testing/fault-disk.ts";
+import { runs } from "../../io/testing/test-seed.ts";
 import { withBudget } from "../../io/testing/with-budget.ts";
 import { Store } from "../store.ts";
 import { BLOCK_HEADER_BYTES, HEADER_BYTES } from "./format.ts";
@@ -71,7 +72,7 @@ test("a store opened with a checkpoint finds keys of every length, before and af
     new Uint8Array(length).map((_, i) => i * 31 + 1),
   ]);
   keys.push(new Uint8Array(1_200_000).fill(0x61), new Uint8Array(1_200_001).fill(0x61));
-  for (let i = 0; i < 10_000; i++) keys.push(utf8(`/registry/pods/a namespace/${i * 7919}`));
+  for (let i = 0; i < runs(10_000); i++) keys.push(utf8(`/registry/pods/a namespace/${i * 7919}`));
   for (const key of keys) putKey(store, key);
   for (let i = 0; i < keys.length; i += 3) deleteKey(store, keys[i]!);
   for (let i = 0; i < keys.length; i += 5) putKey(store, keys[i]!);
@@ -85,7 +86,7 @@ test("a store opened with a checkpoint finds keys of every length, before and af
   for (let i = keys.length - 1; i >= 0; i--) {
     expect(again.getRecord(keys[i]!) !== undefined).toBe(isLive(i));
     if (i % 4 === 0 && isLive(i)) deleteKey(again, keys[i]!);
-    if (i % 5000 === 0) {
+    if (i % runs(5000) === 0) {
       again.scheduleCompaction(again.revision());
       while (again.isCompacting()) {
         again.compactionStep(1 << 20);

@@ -3,11 +3,13 @@ import { expect, test } from "bun:test";
 import { concatBytes, utf8 } from "../../base/bytes.ts";
 import type { Database } from "../../database/index.ts";
 import { openTestDatabase } from "../../database/testing/open-test-database.ts";
+import { isTried } from "../../io/testing/test-seed.ts";
 import { Store } from "../store.ts";
 import { checkpointSegment, checkpointSource } from "../testing/checkpoint-bytes.ts";
 import { BlockWriter } from "./block-writer.ts";
 import { crcOfRevision } from "./checkpoint-writer.ts";
 import { encodeEndMark, encodeHeader } from "./format.ts";
+import { readDeltas } from "./read-deltas.ts";
 
 const KEYS = 300;
 const EMPTY = new Uint8Array(0);
@@ -78,12 +80,14 @@ test("a delta with a changed byte ends the file, and the rows tell the rest", ()
   database.commitNow();
   const delta = checkpointSegment(store, since);
   expect(openWith(database, concatBytes([first, delta])).revision).toBe(store.revision());
-  for (let at = 0; at < delta.length; at += 3) {
+  for (let at = 0; at < delta.length; at++) {
     const damaged = delta.slice();
     damaged[at]! ^= 1 << (at % 8);
-    expect(openWith(database, concatBytes([first, damaged])).revision).toBe(since);
-    const cut = delta.subarray(0, at);
-    expect(openWith(database, concatBytes([first, cut])).revision).toBe(since);
+    for (const bytes of [damaged, delta.subarray(0, at)]) {
+      expect(readDeltas(checkpointSource(bytes), 0, since)).toEqual([]);
+      if (at % 3 === 0 && isTried(at))
+        expect(openWith(database, concatBytes([first, bytes])).revision).toBe(since);
+    }
   }
 });
 

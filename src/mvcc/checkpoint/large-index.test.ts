@@ -55,10 +55,10 @@ function filled(): { store: Store; database: Database } {
   return { store, database };
 }
 
-function contents(store: Store, revision: number): string[] {
+function contents(store: Store, revision: number): readonly (string | Uint8Array)[] {
   const found = store.range(...ALL, { ...READ, revision });
   if (typeof found === "string") return [found];
-  return found.kvs.map((record) => utf8Text(record));
+  return found.kvs;
 }
 
 function expectSame(one: Store, other: Store, revisions: readonly number[]): void {
@@ -69,8 +69,11 @@ function expectSame(one: Store, other: Store, revisions: readonly number[]): voi
   expect(one.indexSize()).toEqual(other.indexSize());
 }
 
+/** The store of the tests that do not change it. */
+const unchanged = filled();
+
 test("an opened store is the same in all", () => {
-  const { store, database } = filled();
+  const { store, database } = unchanged;
   const checkpoint = checkpointSource(checkpointSegment(store));
   const leases: string[] = [];
   const onLease = (key: Uint8Array, id: bigint) => leases.push(`${utf8Text(key)} ${id}`);
@@ -81,7 +84,7 @@ test("an opened store is the same in all", () => {
 });
 
 test("a checkpoint whose keys are not those of the database is not believed", () => {
-  const { store, database } = filled();
+  const { store, database } = unchanged;
   const bytes = checkpointSegment(store);
   // The second byte of the third block's first key.
   const view = new DataView(bytes.buffer);

@@ -4,12 +4,14 @@ import { concatBytes, utf8, utf8Text } from "../../base/bytes.ts";
 import { crc32c } from "../../base/crc32c.ts";
 import { openTestDatabase } from "../../database/testing/open-test-database.ts";
 import { longestStep, runPaced, stepsOf, withBudget } from "../../io/testing/with-budget.ts";
+import { KeyTree } from "../key-index/key-tree.ts";
 import { encodeRecord } from "../record.ts";
 import { StoreLoader } from "../restore.ts";
 import { checkpointSegment, checkpointSource } from "../testing/checkpoint-bytes.ts";
 import { ALL_KEYS, newTestStore, numbered } from "../testing/test-store.ts";
 import { BlockWriter } from "./block-writer.ts";
-import { encodeEndMark } from "./format.ts";
+import { encodeEndMark, NEW_KEYS_BIT } from "./format.ts";
+import { readDeltas } from "./read-deltas.ts";
 
 function load(database, bytes) {
   const lines = [];
@@ -264,4 +266,49 @@ test("a delta ignores later changes, and its work depends only on the changed ke
     2,
   );
   expect([concatBytes(parts), Math.round(units)]).toEqual([delta, 15]);
+});
+
+test("a key that was compacted away is not taken for a new one in any later delta", () => {
+  const { database, store, put, remove, compact } = newTestStore();
+  put(["a", "b"]);
+  remove("a");
+  const segments = [checkpointSegment(store)];
+  compact();
+  // Each delta also has a leased key whose previous version is the last of the segment before.
+  for (const names of ["b", "b", "ab"]) {
+    put([...names], 1, 7n);
+    segments.push(checkpointSegment(store, store.checkpointRevision()));
+    expectLoaded(database, segments);
+  }
+});
+
+test.each([
+  ["nothing", true],
+  ["a key", false],
+])("after a load that pruned %s, a delta marks new keys: %p", (_, isMarked) => {
+  const { database, store, put, remove } = newTestStore();
+  put(["a", "b"]);
+  if (!isMarked) remove("a");
+  const since = put("b");
+  put("b");
+  store.scheduleCompaction(since);
+  // This checkpoint still has the deleted key, because the sweep has not run.
+  const checkpoint = checkpointSource(checkpointSegment(store));
+  const loaded = newTestStore({ database, checkpoint });
+  loaded.put("c");
+  const delta = checkpointSource(checkpointSegment(loaded.store, since + 1));
+  expect(readDeltas(delta, 0, since + 1)[0].blocks[0].entriesWord > NEW_KEYS_BIT).toBe(isMarked);
+});
+
+test("the changed keys of a delta are found without a search, unless they were deleted", () => {
+  const { database, store, put, remove } = newTestStore();
+  put(numbered(20));
+  const first = checkpointSegment(store);
+  put(["k1003", "k1004", "k1019"]);
+  remove("k1010");
+  const segments = [first, checkpointSegment(store, 2)];
+  expectLoaded(database, segments);
+  using searches = spyOn(KeyTree.prototype, "seek");
+  newTestStore({ database, checkpoint: checkpointSource(concatBytes(segments)) });
+  expect(searches).toHaveBeenCalledTimes(1);
 });

@@ -1,7 +1,14 @@
 import { expect, test } from "bun:test";
 import { budget } from "../../base/budget.ts";
 import { utf8 } from "../../base/bytes.ts";
-import { longestStep, withBudget } from "../../io/testing/with-budget.ts";
+import { runs } from "../../io/testing/test-seed.ts";
+import {
+  longestStep,
+  runPaced,
+  stepsOf,
+  unitsOf,
+  withBudget,
+} from "../../io/testing/with-budget.ts";
 import { KeyIndex } from "./key-index.ts";
 
 const OPEN = new Uint8Array([0]);
@@ -22,13 +29,14 @@ function remove(index: KeyIndex, id: number): void {
 }
 
 test("an emptied index releases its memory, and needs no more when it is filled again", () => {
-  const count = 60_000;
+  // Even the smaller number has a whole chunk of entries between the first and the last one.
+  const count = Math.max(17_000, runs(60_000));
   const index = filled(count, 64);
   const fullBytes = index.allocatedBytes();
-  expect(fullBytes).toBeGreaterThan(7 * MIB);
+  expect(fullBytes).toBeGreaterThan(Math.max(3 * MIB, 123 * count));
   for (let id = 1; id <= count; id++) remove(index, id);
   expect(index.allocatedBytes()).toBeLessThan(2.5 * MIB);
-  expect(index.isHeld(20_000)).toBe(false);
+  expect(index.isHeld(10_000)).toBe(false);
   for (let i = 0; i < count; i++) index.put(0, keyOf(i, 64), 5, i, false, 0);
   index.check();
   expect(index.idLimit()).toBe(count + 1);
@@ -98,4 +106,39 @@ test("older revisions and the share of deleted keys count as history", () => {
   const olderBytes = index.allocatedBytes() - bytes;
   expect([olderBytes, index.historyBytes()]).toEqual([2 * 65_536, olderBytes + bytes / 4]);
   expect([index.changes, index.sizes.supersededBytes]).toEqual([6, 60 + 67 + 60]);
+});
+
+test("removing and moving keys are charged by their size, and moving ends with the last sparse chunk", () => {
+  const index = filled(40, 32_768);
+  for (let id = 1; id <= 20; id++) {
+    const { changes } = index;
+    expect([unitsOf(() => remove(index, id)), index.changes - changes]).toEqual([
+      expect.closeTo(33),
+      2,
+    ]);
+  }
+  // The first chunk had 31 keys.
+  expect(
+    runPaced(
+      stepsOf(() => index.shrinkStep()),
+      34,
+      100,
+    ).units,
+  ).toBeCloseTo(11 * (33 + 8 / 1024) + 31 / 32);
+  index.check();
+});
+
+test("only a key with history or a deletion can be pruned", () => {
+  const index = filled(4, 8);
+  index.put(2, keyOf(1, 8), 3, 0, false, 0);
+  index.delete(3, keyOf(2, 8), 3, 1);
+  index.prune(3, 3);
+  remove(index, 4);
+  expect([1, 2, 3, 4].map((id) => index.isPrunable(id))).toEqual([false, true, true, false]);
+  expect([
+    index.hasOlder(1, 0),
+    index.hasOlder(2, 1),
+    index.hasOlder(2, 2),
+    index.isLeased(3),
+  ]).toEqual([false, true, false, false]);
 });

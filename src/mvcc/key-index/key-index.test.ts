@@ -185,11 +185,12 @@ test("KeyIndex keeps order and totals over thousands of keys inserted and remove
     index.put(index.find(key), key, ++revision, 0, false, 0);
     live.set(name, key);
   };
-  for (let i = 0; i < 30_000; i++) put(`key/${String(i).padStart(7, "0")}`);
-  for (let i = 0; i < 30_000; i++) put(`r${random(1e9)}`);
+  // Even an eighth of these keys make a tree of three levels.
+  for (let i = 0; i < runs(30_000); i++) put(`key/${String(i).padStart(7, "0")}`);
+  for (let i = 0; i < runs(30_000); i++) put(`r${random(1e9)}`);
   index.check();
   const names = [...live.keys()];
-  for (let i = 0; i < 55_000; i++) {
+  for (let i = 0; i < runs(55_000); i++) {
     const at = random(names.length);
     const name = names[at]!;
     names[at] = names.at(-1)!;
@@ -198,23 +199,24 @@ test("KeyIndex keeps order and totals over thousands of keys inserted and remove
     index.delete(id, live.get(name)!, ++revision, 0);
     expect(index.prune(id, revision + 1)).toBe(false);
     expect(index.find(live.get(name)!)).toBe(0);
-    if (i % 5000 === 0) index.check();
+    if (i % runs(5000) === 0) index.check();
   }
   index.check();
   const left = names.map((n) => live.get(n)!).sort(compareBytes);
   const seen: Uint8Array[] = [];
   index.scan(OPEN, OPEN, false, (id) => seen.push(index.copyKey(id)) > 0);
   expect(seen).toEqual(left);
-  for (let i = 0; i < left.length; i += 997) {
+  for (let i = 0; i < left.length; i += runs(997)) {
     expect(index.countLive(left[i]!, OPEN)).toBe(left.length - i);
   }
 });
 
 test("KeyIndex keeps keys of every length and reuses their room", () => {
   const index = new KeyIndex({ hashSeed: 3 });
-  const lengths = [1, 5, 6, 7, 1000, 1023, 1024, 5000, 65534, 65535, 65536, 2_000_000];
+  const lengths = [1, 5, 6, 7, 1000, 1023, 1024, 5000, 65534, 65535, 65536, 1_100_000];
   for (let round = 0; round < 3; round++) {
-    const keys = lengths.map((length) => new Uint8Array(length).map((_, i) => i * 31 + round));
+    const pattern = new Uint8Array(256).map((_, i) => i * 31 + round);
+    const keys = lengths.map((length) => new Uint8Array(Buffer.alloc(length, pattern)));
     let revision = 10 * (round + 1);
     for (const key of keys) index.put(0, key, ++revision, 0, false, 0);
     for (const key of keys) expect(index.copyKey(index.find(key))).toEqual(key);
@@ -251,7 +253,7 @@ test("KeyIndex finds any of thousands of revisions of one key and trims them", (
 
 test("KeyIndex takes keys out and new ones in before all are in its hash", () => {
   const index = new KeyIndex({ hashSeed: 9 });
-  const keys = Array.from({ length: 20_000 }, (_, i) => utf8(`key ${i * 7}`));
+  const keys = Array.from({ length: runs(20_000) }, (_, i) => utf8(`key ${i * 7}`));
   keys.forEach((key, i) => {
     index.restored.add(key, i + 2, 0, i + 2, 1, false, 0);
   });

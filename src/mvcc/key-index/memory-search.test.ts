@@ -1,4 +1,4 @@
-import { expect, test } from "bun:test";
+import { expect, spyOn, test } from "bun:test";
 import fc from "fast-check";
 import { MemorySearch } from "./memory-search.ts";
 
@@ -44,3 +44,12 @@ test.each([0, 4094, 4095, 4096, 4097, 8997])(
     expect(search.isWithin(Buffer.alloc(9000), at, at + 3)).toBe(false);
   },
 );
+
+test("parts that follow each other share one search for every 4 KiB", () => {
+  const [memory, search] = [Buffer.alloc(8194), new MemorySearch(Buffer.from("abc"))];
+  using searches = spyOn(Buffer.prototype, "indexOf");
+  for (let start = 0; start < 8192; start += 64) {
+    for (const length of [3, 66]) search.isWithin(memory, start, start + length);
+  }
+  expect(searches).toHaveBeenCalledTimes(2);
+});

@@ -1,6 +1,7 @@
 import { expect, test } from "bun:test";
 import fc from "fast-check";
 import { runs } from "../../io/testing/test-seed.ts";
+import { unitsOf } from "../../io/testing/with-budget.ts";
 import { RevisionHistory } from "./revision-history.ts";
 
 function pushRange(history, head, from, count) {
@@ -117,5 +118,20 @@ test("trimmed histories move to the smallest blocks, and emptied ones are freed"
   // Two empty chunks are kept as spares.
   expect(history.allocatedBytes()).toBe(3 * 65_536);
   for (const head of heads) expect(history.trim(head, 257, () => true)).toBe(0);
+  expect(history.allocatedBytes()).toBe(2 * 65_536);
+});
+
+test("a walk reports the subs, and is charged only for the blocks that it enters", () => {
+  const [history, seen] = [new RevisionHistory(), []];
+  const head = pushRange(history, 0, 1, 1024 + 64);
+  expect(
+    unitsOf(() => history.forEachDescending(head, 1087, (...row) => seen.push(row))),
+  ).toBeCloseTo(1);
+  expect(seen).toEqual([[1088, 1088 % 7]]);
+});
+
+test("freed histories return their blocks", () => {
+  const history = new RevisionHistory();
+  for (let i = 0; i < 40; i++) history.freeAll(pushRange(history, 0, 1, 257));
   expect(history.allocatedBytes()).toBe(2 * 65_536);
 });

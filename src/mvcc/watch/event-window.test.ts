@@ -64,3 +64,22 @@ test.each([
   second.noteShared(12 * MIB - (2 * 512 + 3 * 16 + second.byteCount) + extraBytes);
   expect([select("b") === second, select("a") === first]).toEqual([true, keeps]);
 });
+
+test.each([
+  [10, 2],
+  [9, 1],
+])(
+  "a part of at most %i bytes has %i events of five bytes, however often it is encoded",
+  (bytesMax, count) => {
+    const fixture = new WatchFixture();
+    const window = new EventWindow(fixture.source, fixture.source.add([..."abc"]).events, bytesMax);
+    const selection = window.select(fixture.watch().watcher, 2, 0, false);
+    for (let i = 0; i < 2; i++) runPaced(stepsOf(() => selection.encode()));
+    expect([selection.eventCount, selection.rest.sub]).toEqual([count, count]);
+  },
+);
+
+test("a creation is encoded once for watchers with and without previous values", () => {
+  const { window } = start();
+  expect(window.field(0, true)).toBe(window.field(0, false));
+});

@@ -166,3 +166,29 @@ test.each([
   for (const event of events) event.kv = kv;
   expect([1, 2].map(() => readsOf(open("m", "")))).toEqual([32, count]);
 });
+
+test("a survey stops at the next revision", () => {
+  const { source } = new WatchFixture();
+  for (const name of "abcd") source.add(name);
+  const large = new LargeRevision(source, 2);
+  withBudget(100, () => large.survey());
+  expect([large.isSurveyed, source.changesRead]).toEqual([true, 2]);
+});
+
+test("a range reads no event after the one at its end, and none once it is compacted", () => {
+  const { source, open, readsOf } = survey(numbered(9), 1);
+  expect(readsOf(open("k1000", "k1003"))).toBe(4);
+  const reader = open("k", "l", { withPrevious: true });
+  source.compact(2);
+  expect(readsOf(reader)).toBe(0);
+});
+
+test("cached parts without a wanted event are skipped in steps", () => {
+  const { open } = survey(numbered(80));
+  const [first, second] = [1, 2].map(() => open("k", "l", { dropPuts: true }));
+  partsOf(first);
+  expect(runPaced(second.next(), 2, 4)).toEqual({
+    result: "end",
+    units: expect.closeTo(20 * (1 + 1 / 8)),
+  });
+});

@@ -2,6 +2,7 @@ import { describe, expect, test } from "bun:test";
 import { decodeWatchResponse } from "../../api/index.ts";
 import { concatBytes, utf8 } from "../../base/bytes.ts";
 import { openTestDatabase } from "../../database/testing/open-test-database.ts";
+import { runs } from "../../io/testing/test-seed.ts";
 import { Store } from "../store.ts";
 import { MemoryChangeSource } from "../testing/change-source-model.ts";
 import { ModelStream, type ModelWatcher, PLAIN_WATCH } from "../testing/watch-model.ts";
@@ -206,14 +207,15 @@ describe("WatchHub", () => {
 
   test("a newcomer with a long way to go does not hold up one that is nearly there", () => {
     const bench = new Bench();
-    for (let i = 0; i < 20_000; i++) bench.put(a);
-    bench.watch({ key: a, startRevision: 2 });
-    const near = bench.watch({ key: a, startRevision: 19_900 });
+    for (let i = 0; i < runs(20_000); i++) bench.put(a);
+    const far = bench.watch({ key: a, startRevision: 2 });
+    const near = bench.watch({ key: a, startRevision: runs(20_000) - 100 });
     let turns = 0;
     while (near.watcher.state !== "synced") {
       bench.hub.pump(1000);
       if (++turns > 20) throw new Error("starved");
     }
+    expect(far.seen.length).toBeLessThanOrEqual(1000);
     bench.stream.check();
   });
 

@@ -14,6 +14,7 @@ test.each([
   ["one revision of 2,048 events", [2048], 1, ["2048@3"]],
   ["a larger revision in parts", [1, 2049, 1], 1, ["1@3", "large 2049@4", "1@5"]],
   ["1,000 revisions", repeat(1001, 1), 1, ["1000@1002", "1@1003"]],
+  ["1,000 revisions of several events", repeat(1001, 2), 1, ["2000@1002", "2@1003"]],
   ["just under 4 MiB", [2, 2], QUARTER, ["4@4"]],
   ["no byte more", [2, 2], QUARTER + 1, ["2@3", "2@4"]],
   ["one event of any size", [1], 4 * MIB, ["1@3"]],
@@ -117,6 +118,8 @@ test("the surveys of the last four large revisions are kept while a watcher is b
     return source.changesRead > 0;
   };
   expect([2, 3, 2, 6].map(readsFrom)).toEqual([true, false, true, false]);
+  fixture.watch().set.close();
+  expect(readsFrom(6)).toBe(false);
   fixture.hub.onStoreReplaced();
   expect(readsFrom(6)).toBe(true);
   stuck.set.close();
@@ -213,3 +216,79 @@ test("a hub asks for no work and takes no pin while it has nothing to send", () 
   fixture.write("a");
   expect([sink.seen, fixture.hub.pump()]).toEqual([["1@3"], false]);
 });
+
+test("a watcher that catches up while several revisions wait gets each of them once", () => {
+  const fixture = new WatchFixture();
+  fixture.write("0");
+  for (let i = 0; i < 30; i++) fixture.watch("0", "\0");
+  fixture.stall();
+  const late = fixture.watch("0", "", { startRevision: 2 });
+  for (let i = 0; i < 3; i++) fixture.write("0");
+  fixture.run(4);
+  expect([late.bytes, late.set.progressRevision()]).toEqual([5 * 5, 6]);
+});
+
+test("the hub's revision does not go back if the last watcher leaves while revisions wait", () => {
+  const fixture = new WatchFixture();
+  const { set } = fixture.watch();
+  fixture.stall();
+  fixture.write("a");
+  set.close();
+  fixture.write("a");
+  fixture.run();
+  expect(fixture.hub.revision).toBe(4);
+});
+
+test("watchers share the survey of a revision that only its previous values make large", () => {
+  const readsFor = (watcherCount) => {
+    const fixture = new WatchFixture();
+    fixture.source.previousBytes = 2 * MIB;
+    fixture.write(["a", "b"]);
+    for (let i = 0; i < watcherCount; i++) {
+      const sink = fixture.watch("a", "z", { withPrevious: true, startRevision: 2 });
+      sink.deliverLarge = (watcher) => sink.set.finishLarge(watcher, 2);
+    }
+    fixture.run();
+    return fixture.source.changesRead;
+  };
+  expect([1, 3].map(readsFor)).toEqual([4, 4]);
+});
+
+test("a watcher gets such a revision once and under its own header, also after revisions of other keys", () => {
+  const fixture = new WatchFixture();
+  fixture.source.previousBytes = 2 * MIB;
+  for (const names of ["0", "ab"]) fixture.write([...names]);
+  const { seen } = fixture.watch("a", "z", { withPrevious: true, startRevision: 2 });
+  fixture.run();
+  expect(seen).toEqual(["large 2@3"]);
+});
+
+test("a watcher that is canceled during the first of several responses gets no more", () => {
+  const fixture = new WatchFixture();
+  fixture.source.previousBytes = 2 * MIB;
+  const sink = fixture.watch("a", "", { withPrevious: true });
+  sink.deliver = () => sink.seen.push(sink.set.cancel(0));
+  fixture.stall();
+  for (let i = 0; i < 2; i++) fixture.write("a");
+  fixture.run();
+  expect([sink.seen, sink.watcher.state, fixture.source.pinCount]).toEqual([[true], "closed", 0]);
+});
+
+test.each([
+  [0, true],
+  [1, false],
+])(
+  "a large revision that is sent later, with %i other slow watchers, is surveyed again: %p",
+  (slowCount, isSurveyed) => {
+    const fixture = new WatchFixture();
+    if (slowCount > 0) fixture.watch().writable = false;
+    fixture.write(["a", "b"], 4 * MIB);
+    const sink = Object.assign(fixture.watch("a", "", { startRevision: 2 }), { deliverLarge() {} });
+    fixture.run();
+    sink.set.finishLarge(sink.watcher, 1);
+    fixture.source.changesRead = 0;
+    fixture.watch("x", "", { startRevision: 2 });
+    fixture.run();
+    expect(fixture.source.changesRead > 0).toBe(isSurveyed);
+  },
+);

@@ -2,6 +2,7 @@
 import { expect, test } from "bun:test";
 import { budget, STEP_UNITS } from "../../base/budget.ts";
 import { utf8 } from "../../base/bytes.ts";
+import { unitsOf } from "../../io/testing/with-budget.ts";
 import { MemoryChangeSource } from "../testing/change-source-model.ts";
 import { ModelStream, type ModelWatcher, PLAIN_WATCH } from "../testing/watch-model.ts";
 import { WatchHub } from "./watch-hub.ts";
@@ -57,12 +58,6 @@ function counter(hub) {
   };
   sink.set = hub.openSet(sink);
   return sink;
-}
-
-function unitsOf(work) {
-  const before = budget.total;
-  work();
-  return budget.total - before;
 }
 
 /** Pumps until no work is left. Returns the units of the longest step and of all steps. */

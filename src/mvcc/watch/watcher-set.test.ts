@@ -159,3 +159,32 @@ test("a revision that is written at any step of a catch-up arrives without a fur
     expect([sink.bytes, sink.set.progressRevision()]).toEqual([10, 3]);
   }
 });
+
+test("a watcher that has got the latest revision is not canceled by a compaction after it", () => {
+  const fixture = new WatchFixture();
+  const { set, seen } = fixture.watch();
+  fixture.write("a");
+  set.cancelBelow(3);
+  expect(seen).toEqual(["1@2"]);
+});
+
+test("removing the watchers of a closed stream takes whole steps until it is done", () => {
+  const fixture = new WatchFixture();
+  const { set } = fixture.watch();
+  for (let i = 1; i < 25; i++) set.create(REQUEST);
+  set.close();
+  expect([1, 2, 3].map(() => [fixture.hub.pump(9.5), fixture.hub.statistics().watchers])).toEqual([
+    [true, 15],
+    [true, 5],
+    [false, 0],
+  ]);
+});
+
+test("catching up asks for work once, and gets the whole step if nothing else is to do", () => {
+  const [fixture, onWork] = [new WatchFixture(), mock()];
+  for (let i = 0; i < 30; i++) fixture.write("a");
+  fixture.hub.onWork(onWork);
+  for (let i = 0; i < 2; i++) fixture.watch("a", "", { startRevision: 2 });
+  fixture.hub.pump(20);
+  expect([onWork.mock.calls.length, fixture.source.changesRead]).toEqual([1, 20]);
+});

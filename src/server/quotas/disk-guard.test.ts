@@ -329,3 +329,14 @@ describe("leadership", () => {
     },
   );
 });
+
+test("a full leader without a successor transfers its leadership as soon as there is one", () => {
+  const { guard, facts, clock, raft, leadership } = start(disk(0), [disk(1), disk(1)]);
+  facts.isLeader = true;
+  for (const activeSinceMs of [Number.NaN, 0]) {
+    leadership.transport.activeSinceMs = () => activeSinceMs;
+    guard.measure();
+    clock.advance(0);
+  }
+  expect(raft.transferLeadership.mock.calls).toEqual([[2n]]);
+});

@@ -2,6 +2,7 @@ import { describe, expect, mock, test } from "bun:test";
 import { encodePutRequest, errMemoryFull } from "../../api/index.ts";
 import { utf8 } from "../../base/bytes.ts";
 import { SimClock } from "../../io/testing/sim-clock.ts";
+import { testShare } from "../../io/testing/test-seed.ts";
 import { MEMBER_ITSELF } from "../../state/auth/index.ts";
 import { CommandKind } from "../../state/machine/index.ts";
 import { MemberWorld } from "../testing/member-world.ts";
@@ -11,7 +12,9 @@ import { gettersOf } from "./testing/getters.ts";
 import { errorOf } from "./testing/writes.ts";
 
 const MIB = 1 << 20;
-const VALUE = "v".repeat(1_000_000);
+/** A stored byte counts as this many bytes of memory, so that a quick run copies less data. */
+const WEIGHT = Math.min(8, 1 / testShare);
+const VALUE = "v".repeat(1_000_000 / WEIGHT);
 
 /** Starts a member in memory that rejects writes from 104 MiB on, when its database has about 12 MiB. */
 function start() {
@@ -19,13 +22,16 @@ function start() {
   const options = { compactsWhenFull: true, isInMemory: true, memoryLimitBytes: 128 * MIB, memory };
   const world = new MemberWorld(options).start();
   const { database } = world.member.state.storage;
-  memory.residentBytes = () => memory.otherBytes + database.inUseBytes();
+  memory.residentBytes = () => memory.otherBytes + WEIGHT * database.inUseBytes();
+  const { account } = world.member.parts;
+  const historyBytes = account.historyMemoryBytes.bind(account);
+  account.historyMemoryBytes = () => WEIGHT * historyBytes();
   return { world, memory, database, reclaimer: world.member.parts.reclaimer };
 }
 
 test("the history of one large value gives way among many small keys", () => {
   const { world, reclaimer } = start();
-  for (let i = 0; i < 2000; i++) world.put(`small/${i}`);
+  for (let i = 0; i < 2000 / WEIGHT; i++) world.put(`small/${i}`);
   for (let i = 0; i < 30; i++) expect(errorOf(world, world.put("key", VALUE))).toBeNull();
   expect(reclaimer.compactionCount).toBeGreaterThan(0);
 });
@@ -47,7 +53,7 @@ test("history also gives way to writes that other members have admitted", () => 
     proposer.proposeAs(MEMBER_ITSELF, CommandKind.put, encodePutRequest, request, call);
     errorOf(world, call);
     world.run(200);
-    expect(database.inUseBytes()).toBeLessThan(16 * MIB);
+    expect(WEIGHT * database.inUseBytes()).toBeLessThan(16 * MIB);
   }
 });
 
@@ -148,7 +154,7 @@ test("a full control group shrinks the caches and a long history, but rejects no
     world.run(200);
     if (i < 6) expect(reclaimer.compactionCount).toBe(0);
   }
-  expect(database.inUseBytes()).toBeLessThan(14 * MIB);
+  expect(WEIGHT * database.inUseBytes()).toBeLessThan(14 * MIB);
   expect(guard.refusedCount).toBe(0);
   expect(guard.shares).toEqual({
     ...shares,
@@ -290,6 +296,14 @@ describe("under a limit of 6,400 bytes", () => {
         true,
       ],
       "a compaction far from the limit is not judged": [SHORT, FAR, compactTo(600), NEAR, true],
+      "a compaction far from the limit does not affect the next one": [
+        SHORT,
+        FAR,
+        compactTo(1000),
+        NEAR,
+        compactTo(600),
+        false,
+      ],
       "another compaction does not postpone the judgment": [
         SHORT,
         compactTo(600),

@@ -1,4 +1,4 @@
-import { expect, test } from "bun:test";
+import { expect, mock, test } from "bun:test";
 import { HistoryLedger } from "./history-ledger.ts";
 import { gettersOf } from "./testing/getters.ts";
 
@@ -65,4 +65,14 @@ test("a compaction that a restart interrupted still lowers the size", () => {
   expect(ledger.bytes()).toBe(6000);
   facts.isCompacting = false;
   expect(ledger.bytes()).toBe(0);
+});
+
+test("samples become rarer as the history grows", () => {
+  const { facts } = setup();
+  const revision = mock(() => facts.revision);
+  const ledger = new HistoryLedger(gettersOf(facts, { revision }), () => 0);
+  facts.recordSizes.supersededBytes = 1e6;
+  for (let i = 0; i < 1000; i++, facts.recordSizes.supersededBytes++) ledger.update();
+  // Only taking a sample reads the revision.
+  expect(revision.mock.calls.length).toBeWithin(200, 250);
 });

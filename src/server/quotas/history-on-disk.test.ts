@@ -1,6 +1,7 @@
 import { describe, expect, mock, test } from "bun:test";
 import { utf8 } from "../../base/bytes.ts";
 import { RecordingLogger } from "../../io/testing/recording-logger.ts";
+import { runs } from "../../io/testing/test-seed.ts";
 import { MemberWorld } from "../testing/member-world.ts";
 import { newTestCall } from "../testing/test-call.ts";
 import { HistoryOnDisk } from "./history-on-disk.ts";
@@ -29,7 +30,7 @@ test("history takes about a third of the disk, and is kept until then", () => {
   const world = start();
   overwrite(world, 15);
   expect(compactions(world)).toBe(0);
-  overwrite(world, 100);
+  overwrite(world, Math.max(40, runs(100)));
   expect(fileBytes(world)).toBeLessThan(0.4 * DISK_BYTES);
   const { store } = world.member.state;
   expect(store.revision() - store.compactRevision()).toBeGreaterThan(8);
@@ -37,7 +38,7 @@ test("history takes about a third of the disk, and is kept until then", () => {
 
 test("bursts do not make the file take more and more of the disk", () => {
   const world = start();
-  for (let round = 0; round < 20; round++) {
+  for (let round = 0; round < Math.max(8, runs(20)); round++) {
     const calls = Array.from({ length: 10 }, () => world.put("key", VALUE));
     for (const call of calls) expect(errorOf(world, call)).toBeNull();
   }
@@ -64,7 +65,7 @@ test("live data may go beyond that third, and its history still gives way", () =
   const world = start();
   for (let i = 0; i < 30; i++) expect(errorOf(world, world.put(`live${i}`, VALUE))).toBeNull();
   expect(compactions(world)).toBe(0);
-  overwrite(world, 60);
+  overwrite(world, Math.max(25, runs(60)));
   expect(world.failures).toEqual([]);
 });
 

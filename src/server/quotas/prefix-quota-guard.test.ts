@@ -3,6 +3,7 @@ import {
   decodeKeyValue,
   decodePutRequest,
   decodeTxnRequest,
+  encoded,
   encodePutRequest,
   encodeTxnRequest,
   errNoLeader,
@@ -14,7 +15,10 @@ import {
   type PrefixQuotaSetResponseInit,
   ProtoWriter,
   type PutResponseInit,
+  ReceivedWrite,
   type RequestOpInit,
+  receivePut,
+  receiveTxn,
   type TxnRequestInit,
   type TxnResponseInit,
 } from "../../api/index.ts";
@@ -281,7 +285,7 @@ test("through leases that end, restarts and full prefixes, totals stay right and
     const operation = (key: string, lease = 0n): RequestOpInit =>
       random.chance(0.7) ? put(key, random.below(120), lease) : remove(key);
     for (const prefix of PREFIXES) world.set(prefix, 150);
-    for (let i = 0; i < 150; i++) {
+    for (let i = 0; i < Math.max(50, runs(150)); i++) {
       const choice = random.below(30);
       if (choice === 0) {
         world.stop();
@@ -470,4 +474,35 @@ test("a pending transaction that shrinks a prefix makes no room for others", () 
   const branch = [remove("/e/1"), put("/e/2", 0)];
   world.txn(branch, branch);
   expect(world.outcome(world.txn([remove("/e/1"), put("/e/3", 0)]))).toMatch(FULL);
+});
+
+test("a write that needs no room under any quota gets no reservation", () => {
+  const world = new QuotaWorld().start();
+  world.put("/e/1");
+  world.set("/e/", 100);
+  const [guard, call] = [world.member.parts.prefixQuotas, newTestCall()];
+  expect(guard.measurePut(put("/f", 1).request_put)).toBeNull();
+  expect(guard.admit(guard.measurePut(put("/e/1", 1).request_put), call)).toBe(call);
+});
+
+test.each([
+  ["put", receivePut, encoded(encodePutRequest, put("/e/1", 97).request_put)],
+  [
+    "txn",
+    receiveTxn,
+    encoded(encodeTxnRequest, {
+      compare: [{ key: utf8("/e/1"), version: 0 }],
+      success: [put("/e/1", 97)],
+    }),
+  ],
+])("a %s that is not decoded obeys the quota too", (method, receive, bytes) => {
+  const [world, call, request] = [
+    new QuotaWorld().start(),
+    newTestCall(),
+    receive(bytes, 0, bytes.length),
+  ];
+  expect(request).toBeInstanceOf(ReceivedWrite);
+  world.set("/e/", 100);
+  world.member.services.kv[method](request, call);
+  expect(world.outcome(call)).toMatch(FULL);
 });

@@ -141,6 +141,6 @@ test("a slow watcher does not delay the compaction for a waiting write", () => {
     pin?.release();
     pin = null;
   };
-  expect(fill(world, () => "key")).toBeNull();
+  for (let i = 0; i < 40; i++) expect(errorOf(world, world.put("key", VALUE))).toBeNull();
   expect(pin).toBeNull();
 });

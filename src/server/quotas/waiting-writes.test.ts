@@ -1,10 +1,13 @@
 import { expect, mock, test } from "bun:test";
 import {
+  encoded,
+  encodePutRequest,
   errContextCanceled,
   errNoSpace,
   errRequestTooManyRequests,
   errStopped,
   errTimeout,
+  receivePut,
 } from "../../api/index.ts";
 import { SimClock } from "../../io/testing/sim-clock.ts";
 import { logLimits } from "../replication/log-limits.ts";
@@ -112,4 +115,13 @@ test.each([
   waiting.settle(() => "retry");
   expect(retried[0] !== request).toBe(isCopied);
   expect(call.keptRequest).toBe(retried[0]);
+});
+
+test("a write that is not decoded survives the reuse of its socket's buffer", () => {
+  const { waiting, add, retried } = setup();
+  const bytes = encoded(encodePutRequest, { key: Uint8Array.of(1), value: Uint8Array.of(2) });
+  add(receivePut(bytes, 0, bytes.length));
+  bytes.fill(0);
+  waiting.settle(() => "retry");
+  expect([...retried[0].key, ...retried[0].value]).toEqual([1, 2]);
 });

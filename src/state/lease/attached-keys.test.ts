@@ -128,3 +128,19 @@ test.each([
     ]);
   },
 );
+
+test("checks are remembered for the latest 1,024 leases", () => {
+  const keys = new AttachedKeys(0);
+  // Each range ends at its own key, except for the sixteenth, so that one key stands for 16 ranges.
+  let lookupCount = 0;
+  const cover = { rangeOf: (key) => ({ end: ++lookupCount % 16 === 0 ? null : key }) };
+  for (let id = 1n; id <= 1025n; id++) {
+    keys.attach(latin1Bytes(`${id}`), id);
+    keys.areWithin(id, cover);
+  }
+  const lookupsFor = (id) => {
+    lookupCount = 0;
+    return keys.areWithin(id, cover) && lookupCount;
+  };
+  expect([1025n, 2n, 1n].map(lookupsFor)).toEqual([0, 0, 16]);
+});

@@ -7,7 +7,10 @@ import { latin1Bytes, latin1Text } from "../../base/bytes.ts";
 import type { Database } from "../../database/index.ts";
 import { openTestDatabase } from "../../database/testing/open-test-database.ts";
 import { runs } from "../../io/testing/test-seed.ts";
+import { unitsOf } from "../../io/testing/with-budget.ts";
 import { ExpiryQueue } from "./expiry-queue.ts";
+import { newLease } from "./lease.ts";
+import { LeaseTable } from "./lease-table.ts";
 import { Lessor } from "./lessor.ts";
 
 function open(database: Database = openTestDatabase()) {
@@ -170,4 +173,52 @@ describe("Lessor", () => {
       { numRuns: runs(50) },
     );
   });
+});
+
+test.each([
+  [7, true],
+  [8, false],
+])("with the hash seed %i, two chosen keys collide: %p", (hashSeed, collide) => {
+  const lessor = new Lessor(openTestDatabase(), { ttlSecondsMin: 2, hashSeed });
+  lessor.grant(1n, 5);
+  lessor.attach(latin1Bytes("22fx10a"), 1n);
+  expect(unitsOf(() => lessor.leaseOf(latin1Bytes("30p6eb7"))) > 0).toBe(collide);
+});
+
+test("a restart raises no exact TTL to the minimum", () => {
+  const { lessor, database } = open();
+  lessor.setTtl(1n, 100, 1000);
+  expect(open(database).lessor.get(1n)).toEqual(lessor.get(1n));
+});
+
+test("deleting an unknown lease leaves its neighbor in the table", () => {
+  const table = new LeaseTable();
+  table.set(newLease(2n, 5, 0, 0));
+  table.delete(1n);
+  expect(table.has(2n)).toBe(true);
+});
+
+const [LEASED, FREE] = ["a", "b"].map(latin1Bytes);
+
+test.each([
+  ["looking for a deadline", 0, 3, (lessor) => lessor.expiringLeaseOf(LEASED)],
+  [
+    "a put without a lease",
+    0,
+    0,
+    (lessor) => lessor.expiringLeaseOf(FREE) ?? lessor.attach(FREE, 0n),
+  ],
+  ["detaching a key", 2, 3, (lessor) => lessor.detach(LEASED)],
+  ["listing one key", 3, 3, (lessor) => [...lessor.keysOf(1n)]],
+  ["a revocation", 2, 2, (lessor) => lessor.beginRevoke(1n)],
+  ["a grant with a deadline", 4, 4, (lessor) => lessor.grantExactly(3n, 5, 1)],
+])("%s costs %i units, or %i if another lease has a deadline", (_, without, withDeadline, work) => {
+  const units = [0, 1000].map((startMs) => {
+    const { lessor } = open();
+    lessor.grant(1n, 5);
+    lessor.grant(2n, 5, startMs);
+    lessor.attach(LEASED, 1n);
+    return Math.round(unitsOf(() => work(lessor)));
+  });
+  expect(units).toEqual([without, withDeadline]);
 });

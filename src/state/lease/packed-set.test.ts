@@ -87,3 +87,23 @@ test("leaves merge when they are half full together, and shrink below a quarter"
     "1 in 640",
   ]);
 });
+
+test("a prefix does not match across the end of an item", () => {
+  const set = new PackedSet(0);
+  for (const letter of "abc") set.add(latin1Bytes(letter), 1);
+  set.seek(latin1Bytes("b"), 1);
+  expect([1, 2].map((length) => set.startsWith(latin1Bytes("bc"), length))).toEqual([true, false]);
+});
+
+test("a search in the leaf of the previous one takes the same work however many leaves there are", () => {
+  const bytesComparedAmong = (count) => {
+    const [set, item] = [filled(1024, 1024, count), itemOf(3, 1024)];
+    let compared = 0;
+    set.seek(item, 2);
+    expect(set.find(new Proxy(item, { get: (bytes, at) => ++compared && bytes[at] }), 2)).toBe(
+      true,
+    );
+    return compared;
+  };
+  expect(bytesComparedAmong(200)).toBe(bytesComparedAmong(12));
+});

@@ -1,5 +1,5 @@
 // Guarded puts, applied by their own way and by that of all transactions.
-import { expect, test } from "bun:test";
+import { expect, spyOn, test } from "bun:test";
 import fc from "fast-check";
 import {
   encodeDeleteRangeRequest,
@@ -14,10 +14,12 @@ import { utf8 } from "../../base/bytes.ts";
 import { FaultDisk } from "../../io/testing/fault-disk.ts";
 import { runs } from "../../io/testing/test-seed.ts";
 import { withBudget } from "../../io/testing/with-budget.ts";
+import { KeyIndex } from "../../mvcc/key-index/index.ts";
 import { applyGuardedPut } from "./apply-received.ts";
 import { CommandKind } from "./command.ts";
 import { decodeCommand } from "./command-codec.ts";
 import { ApplyCounters } from "./counters.ts";
+import { KvWriter } from "./kv-writer.ts";
 import { CommandLog } from "./testing/command-log.ts";
 import { commandOf, MachineFixture } from "./testing/machine-fixture.ts";
 import { put } from "./testing/operations.ts";
@@ -127,5 +129,26 @@ test.each(["xb", "ax", "a", "abc"])(
     }
     expect(log.run("txn", guarded(0, 2, 9n))).toBe(errLeaseNotFound);
     expect(log.store.keyRevisions(utf8(name)).version).toBe(3);
+  },
+);
+
+test.each([2, 255, 256])(
+  "plain and guarded puts of keys of %i bytes take one lookup, and no decoding",
+  (length) => {
+    const log = new CommandLog();
+    log.run("leaseGrant", { ID: LEASE, TTL: 60 });
+    const puts = ["a", "b"].map((end) =>
+      put(end.padStart(length), { value: utf8("v"), lease: LEASE }),
+    );
+    const keys = puts.map(({ request_put }) => request_put.key);
+    using lookups = spyOn(KeyIndex.prototype, "find");
+    using decodedPuts = spyOn(KvWriter.prototype, "put");
+    for (const [at, operation] of puts.entries()) {
+      expect(log.run("put", operation.request_put)).toEqual({ header: { revision: 2 + 2 * at } });
+      log.run("txn", { compare: [{ key: keys[at], version: 1 }], success: [operation] });
+    }
+    expect([lookups.mock.calls.length, decodedPuts.mock.calls.length]).toEqual([4, 0]);
+    expect([...log.lessor.keysOf(LEASE)]).toEqual(keys);
+    expect(keys.map((key) => log.store.keyRevisions(key).version)).toEqual([2, 2]);
   },
 );

@@ -101,8 +101,8 @@ test("a command with any invalid field is neither decoded nor encoded", () => {
     decodeHex(fields.with(1, "00")),
     decodeHex(["84", "01", "00", "60", "00", "40"]),
   ]).toEqual([null, null]);
-  expect(["86", "861901", "861820"].map((hex) => kindOf(Buffer.from(hex, "hex")))).toEqual([
-    -1, -1, 32,
+  expect(["86", "861c", "861901", "861820"].map((hex) => kindOf(Buffer.from(hex, "hex")))).toEqual([
+    -1, -1, -1, 32,
   ]);
   for (const [kind, id] of [
     [0, 1],

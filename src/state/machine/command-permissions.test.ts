@@ -1,5 +1,5 @@
 // Permissions and alarms are checked again when a command is applied, on each path that the command can take.
-import { describe, expect, test } from "bun:test";
+import { describe, expect, spyOn, test } from "bun:test";
 import {
   EtcdError,
   errCorrupt,
@@ -7,6 +7,7 @@ import {
   errPermissionDenied,
   errUserEmpty,
 } from "../../api/index.ts";
+import { budget } from "../../base/budget.ts";
 import { utf8 } from "../../base/bytes.ts";
 import { encodeRestoreCancellation } from "./restore-request.ts";
 import { CommandLog } from "./testing/command-log.ts";
@@ -178,3 +179,20 @@ test("a large transaction needs a user even without keys, and obeys the alarms",
   log.alarm("CORRUPT");
   expect(log.run("txn", { failure }, ROOT)).toBe(errCorrupt);
 });
+
+test.each([
+  [true, [256, 256, 256, 1]],
+  [false, []],
+])(
+  "with authentication %p, a large transaction is checked in parts of %j, each of them charged",
+  (isEnabled, sizes) => {
+    const log = isEnabled ? start() : new CommandLog();
+    const totals = [];
+    const refuse = spyOn(log.auth, "refuse").mockImplementation(
+      () => totals.push(budget.total) && null,
+    );
+    log.run("txn", { failure: many(769, (i) => put(`w${i}`)) }, ALICE);
+    expect(refuse.mock.calls.map(([, need]) => need.length)).toEqual(sizes);
+    for (const [at, total] of totals.entries()) expect(total - totals[0]).toBeCloseTo(256 * at);
+  },
+);

@@ -7,6 +7,7 @@ import {
   type TxnRequestInit,
 } from "../../api/index.ts";
 import { utf8 } from "../../base/bytes.ts";
+import { runs } from "../../io/testing/test-seed.ts";
 import { runPaced } from "../../io/testing/with-budget.ts";
 import { KeyIntervals } from "./key-intervals.ts";
 import { checkTxn } from "./request-checks.ts";
@@ -38,7 +39,7 @@ test("the check of the largest transaction looks at no key more than a few times
   const many = <Item>(count: number, make: (i: number) => Item) =>
     Array.from({ length: count }, (_, i) => make(i));
   const nested = (success: TxnRequestInit["success"]) => ({ request_txn: { success } });
-  const request = { success: many(43, () => nested(many(43, () => nested(many(42, leaf))))) };
+  const request = { success: many(runs(43), () => nested(many(43, () => nested(many(42, leaf))))) };
   const writer = new ProtoWriter();
   encodeTxnRequest(writer, request);
   const decoded = decodeTxnRequest(writer.finish());
@@ -53,7 +54,7 @@ test("the check of the largest transaction looks at no key more than a few times
   });
   expect(checkTxn(decoded, 128)).toBeNull();
   counted.mockRestore();
-  expect(number).toBe(43 * 43 * 42);
+  expect(number).toBe(runs(43) * 43 * 42);
   // Each with each would be billions, and hold up everybody for ten seconds.
   expect(visited).toBeLessThan(100 * number);
 });

@@ -2,6 +2,7 @@ import { expect, test } from "bun:test";
 import { decodeKeyValue, errKeyNotFound, errLeaseNotFound } from "../../api/index.ts";
 import { utf8, utf8Text } from "../../base/bytes.ts";
 import { KeyExpiries } from "./key-expiries.ts";
+import { PendingResponse } from "./pending-response.ts";
 import { CommandLog } from "./testing/command-log.ts";
 import { keys, nested, put, range, remove } from "./testing/operations.ts";
 
@@ -149,4 +150,19 @@ test("a lease that is granted again does not inherit the keys of the revoked one
   log.run("leaseRevoke", { ID: 7n });
   log.run("leaseGrant", { ID: 7n, TTL: 60 });
   expect([...log.lessor.keysOf(7n)]).toEqual([]);
+});
+
+test("a response is pending only if it has reads, and one after the last change needs no earlier revision", () => {
+  const log = start();
+  log.txn([put("a"), remove("free")]);
+  expect(log.reply).not.toBeInstanceOf(PendingResponse);
+  const { responses } = log.txn([remove("a", "", { prev_kv: true })]);
+  expect(Object.keys(responses[0].response_delete_range).sort()).toEqual([
+    "deleted",
+    "header",
+    "prev_kvs",
+  ]);
+  log.txn([put("a"), range("a")]);
+  log.store.scheduleCompaction(log.store.revision());
+  expect(log.reply.isCompacted(log.store)).toBe(false);
 });

@@ -3,7 +3,9 @@
 // is stored.
 import { expect, test } from "bun:test";
 import fc from "fast-check";
+import { utf8Text } from "../../base/bytes.ts";
 import { FaultDisk } from "../../io/testing/fault-disk.ts";
+import { runs } from "../../io/testing/test-seed.ts";
 import type { MembershipChange } from "../../raft/index.ts";
 import { encodeMembershipEntry, type MembershipEntry } from "./membership-entry.ts";
 import { MachineFixture } from "./testing/machine-fixture.ts";
@@ -79,6 +81,16 @@ function checkAgainst(model: Model, fixture: MachineFixture): void {
   expect(fixture.membership.removedIds().sort()).toEqual([...model.removed].sort());
 }
 
+function memberRows({ database }: MachineFixture): string[] {
+  const rows: string[] = [];
+  for (const bucket of ["members", "members_removed"] as const) {
+    database.forEach(bucket, (key, value) =>
+      rows.push(`${bucket} ${utf8Text(key)} ${utf8Text(value)}`),
+    );
+  }
+  return rows;
+}
+
 /** Raft's view: who votes and who learns. */
 function tellRaft(roles: Map<bigint, string>, { kind, member }: MembershipChange): void {
   if (kind === "remove") roles.delete(member);
@@ -88,41 +100,45 @@ function tellRaft(roles: Map<bigint, string>, { kind, member }: MembershipChange
 test("membership changes follow etcd's rules, alike on every machine", () => {
   const seen = new Set<string>();
   fc.assert(
-    fc.property(fc.array(membershipEntry, { maxLength: 40 }), fc.nat(40), (requests, restart) => {
-      const benches = [new MachineFixture(new FaultDisk()), new MachineFixture(new FaultDisk())];
-      const model = new Model();
-      const roles = new Map<bigint, string>();
-      requests.forEach((request, i) => {
-        if (i === restart) {
-          benches[1]!.database.commitNow();
-          benches[1]!.open();
-        }
-        const before = benches[0]!.state().filter((line) => line.startsWith("members"));
-        for (const fixture of benches) apply(fixture, i + 1, request);
-        const error = model.apply(request);
-        seen.add(error ?? request.change);
-        const change = benches[0]!.changes.get(i + 1);
-        expect(change === null).toBe(error !== null);
-        if (error !== null) {
-          expect(benches[0]!.replies.get(i + 1)).toContain(error);
-          const after = benches[0]!.state().filter((line) => line.startsWith("members"));
-          expect(after).toEqual(before);
-        } else {
-          tellRaft(roles, change as MembershipChange);
-        }
+    fc.property(
+      fc.array(membershipEntry, { maxLength: 40, size: "max" }),
+      fc.nat(40),
+      (requests, restart) => {
+        const benches = [new MachineFixture(new FaultDisk()), new MachineFixture(new FaultDisk())];
+        const model = new Model();
+        const roles = new Map<bigint, string>();
+        requests.forEach((request, i) => {
+          if (i === restart) {
+            benches[1]!.database.commitNow();
+            benches[1]!.open();
+          }
+          const before = memberRows(benches[0]!);
+          for (const fixture of benches) apply(fixture, i + 1, request);
+          const error = model.apply(request);
+          seen.add(error ?? request.change);
+          const change = benches[0]!.changes.get(i + 1);
+          expect(change === null).toBe(error !== null);
+          if (error !== null) {
+            expect(benches[0]!.replies.get(i + 1)).toContain(error);
+            const after = memberRows(benches[0]!);
+            expect(after).toEqual(before);
+          } else {
+            tellRaft(roles, change as MembershipChange);
+          }
+          checkAgainst(model, benches[0]!);
+        });
+        const expected = [...model.members].map(([id, { isLearner }]) => [id, isLearner]);
+        expect(new Map([...roles].map(([id, role]) => [id, role === "add-learner"]))).toEqual(
+          new Map(expected as never),
+        );
+        for (const fixture of benches) fixture.settle();
+        expect(benches[1]!.state()).toEqual(benches[0]!.state());
+        expect(benches[1]!.replies).toEqual(benches[0]!.replies);
+        benches[0]!.open();
         checkAgainst(model, benches[0]!);
-      });
-      const expected = [...model.members].map(([id, { isLearner }]) => [id, isLearner]);
-      expect(new Map([...roles].map(([id, role]) => [id, role === "add-learner"]))).toEqual(
-        new Map(expected as never),
-      );
-      for (const fixture of benches) fixture.settle();
-      expect(benches[1]!.state()).toEqual(benches[0]!.state());
-      expect(benches[1]!.replies).toEqual(benches[0]!.replies);
-      benches[0]!.open();
-      checkAgainst(model, benches[0]!);
-    }),
-    { numRuns: 150 },
+      },
+    ),
+    { numRuns: Math.max(30, runs(150)) },
   );
   const errors = [EXISTS, URL_EXISTS, NOT_FOUND, NOT_LEARNER, TOO_MANY, NOT_STARTED];
   const changes = ["add-voter", "add-learner", "promote", "remove", "update"];

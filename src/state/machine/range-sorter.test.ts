@@ -1,6 +1,6 @@
 import { expect, test } from "bun:test";
 import { budget } from "../../base/budget.ts";
-import { runPaced } from "../../io/testing/with-budget.ts";
+import { runPaced, unitsOf } from "../../io/testing/with-budget.ts";
 import { RangeSorter } from "./range-sorter.ts";
 import { many } from "./testing/operations.ts";
 
@@ -51,3 +51,18 @@ test.each([
     expect(sorter.heldBytes()).toBe(2 * keyBytes + value.length);
   },
 );
+
+test("a key after the last wanted one of merged runs is dropped, at the cost of the shorter value", () => {
+  const sorter = new RangeSorter(false, true, 2);
+  for (const rank of [1, 2]) sorter.add(rank, 0, new Uint8Array(65_536).fill(rank));
+  runPaced(sorter.merge());
+  const heldBytes = sorter.heldBytes();
+  expect(unitsOf(() => sorter.add(3, 0, new Uint8Array(8192).fill(3)))).toBeCloseTo(2);
+  expect(sorter.heldBytes()).toBe(heldBytes);
+});
+
+test("a merge is charged for each comparison and each key that it moves", () => {
+  const sorter = new RangeSorter(false, false, Infinity);
+  for (let id = 0; id < 512; id++) sorter.add(id, id, NO_VALUE);
+  expect(runPaced(sorter.merge(), 1, 4).units).toBeCloseTo((256 + 512) / 32);
+});

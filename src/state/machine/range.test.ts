@@ -1,8 +1,9 @@
-import { expect, test } from "bun:test";
+import { expect, spyOn, test } from "bun:test";
 import { decodeDeleteRangeResponse, decodeKeyValue, decodeRangeResponse } from "../../api/index.ts";
 import { budget, runSteps } from "../../base/budget.ts";
 import { concatBytes, utf8, utf8Text } from "../../base/bytes.ts";
 import { runPaced } from "../../io/testing/with-budget.ts";
+import { StoreView } from "../../mvcc/store-view.ts";
 import { pendingRange, ResponseSize } from "./pending-response.ts";
 import { CommandLog } from "./testing/command-log.ts";
 import { many, put, range, remove, txnOf } from "./testing/operations.ts";
@@ -135,4 +136,22 @@ test("sorting with a limit holds few keys, however many it visits", () => {
     size,
   );
   expect(Math.max(...steps.map(() => size.current.sortingBytes()))).toBe(2 * 2 * 12);
+});
+
+test.each([{}, { sort_order: DESCEND }, { min_mod_revision: 1, revision: 5 }])(
+  "a whole range with %j reads each record once, and needs no count",
+  (fields) => {
+    using counts = spyOn(StoreView.prototype, "count");
+    using lookups = spyOn(small.database, "getRevision");
+    const { kvs } = pendingOf(small, { ...fields, with_expiry: true }).readNow(small.store);
+    expect(kvs.map((record) => decodeKeyValue(record).value.length)).toEqual([1, 1, 1, 1]);
+    expect([lookups.mock.calls.length, counts.mock.calls.length]).toEqual([4, 0]);
+  },
+);
+
+test("a plain range is served from cached blocks the second time", () => {
+  pendingOf(large, { limit: 100 }).readNow(large.store);
+  using lookups = spyOn(large.database, "getRevision");
+  expect(pendingOf(large, { limit: 100 }).readNow(large.store).kvs).toHaveLength(100);
+  expect(lookups).not.toHaveBeenCalled();
 });

@@ -1,4 +1,4 @@
-import { expect, test } from "bun:test";
+import { expect, spyOn, test } from "bun:test";
 import { utf8, utf8Text } from "../../base/bytes.ts";
 import {
   latestRevision,
@@ -160,4 +160,12 @@ test.each([
   expect(
     preview(new CommandLog(), [valued(key, value), put("z")]).result.hasKubernetesObjects,
   ).toBe(expected);
+});
+
+test("the search for removed keys ends with the fifth, and reads no values", () => {
+  const live = stateWith(many(400, (i) => put(`k${i}`)));
+  const lookups = spyOn(live.database, "getRevision");
+  const { result, units } = preview(live, [put("a")]);
+  expect([result.removed, lookups.mock.calls]).toEqual([400, []]);
+  expect(units).toBeWithin(2 * 128, 3 * 128);
 });

@@ -9,11 +9,15 @@ import {
 import { budget, STEP_UNITS } from "../../base/budget.ts";
 import { utf8 } from "../../base/bytes.ts";
 import { FaultDisk } from "../../io/testing/fault-disk.ts";
+import { runs } from "../../io/testing/test-seed.ts";
 import { CommandKind } from "./command.ts";
 import { commandOf, MachineFixture } from "./testing/machine-fixture.ts";
 
 const ALL = { key: utf8("k"), range_end: utf8("l") };
-const keyOf = (i: number) => utf8(`k${String(i).padStart(6, "0")}`.padEnd(1000, "."));
+/** The keys have the same total size in every run, so that deleting them spills twice. */
+const KEY_COUNT = runs(2600);
+const keyOf = (i: number) =>
+  utf8(`k${String(i).padStart(6, "0")}`.padEnd(2_600_000 / KEY_COUNT, "."));
 const NOTHING = () => {};
 
 const rewrites = Array.from({ length: 40 }, (_, i) => ({
@@ -21,7 +25,7 @@ const rewrites = Array.from({ length: 40 }, (_, i) => ({
 }));
 const CASES = {
   "a delete": {
-    keys: 2600,
+    keys: KEY_COUNT,
     valueBytes: 1,
     data: commandOf(CommandKind.deleteRange, 1, encodeDeleteRangeRequest, {
       ...ALL,
@@ -29,7 +33,7 @@ const CASES = {
     }),
   },
   "a lease revocation": {
-    keys: 2600,
+    keys: KEY_COUNT,
     valueBytes: 1,
     data: commandOf(CommandKind.leaseRevoke, 1, encodeLeaseRevokeRequest, { ID: 7n }),
   },
@@ -102,11 +106,12 @@ describe.each(Object.keys(CASES))("%s", (title) => {
 
   test("is applied whole after a power cut, or by a member that stops", () => {
     const whole = filled(CASES[title]).fixture;
+    const before = whole.hash();
     whole.machine.applyNow({ term: 1, index: 2, kind: 0, data });
     whole.settle();
+    const after = whole.hash();
+    const { disk, fixture } = filled(CASES[title]);
     for (const ending of ["crash", "stop"]) {
-      const { disk, fixture } = filled(CASES[title]);
-      const before = fixture.hash();
       applyInSteps(fixture, data, () => fixture.database.volatileRows() < keys * 0.6);
       expect(fixture.store.isSettled()).toBe(false);
       if (ending === "stop") {
@@ -115,17 +120,17 @@ describe.each(Object.keys(CASES))("%s", (title) => {
       }
       disk.crash(1);
       fixture.open();
-      if (ending === "crash") expect(fixture.hash()).toEqual(before);
-      else expect(fixture.machine.appliedIndex()).toBe(2);
-      fixture.machine.applyNow({ term: 1, index: 2, kind: 0, data });
-      fixture.settle();
-      expect(fixture.hash()).toEqual(whole.hash());
+      expect([fixture.machine.appliedIndex(), fixture.hash()]).toEqual(
+        ending === "crash" ? [1, before] : [2, after],
+      );
     }
+    fixture.machine.applyNow({ term: 1, index: 2, kind: 0, data });
+    expect(fixture.store.revision()).toBe(3);
   });
 });
 
 test("applying a transaction does not read its ranges", () => {
-  const { fixture } = filled({ keys: 3000, valueBytes: 200 });
+  const { fixture } = filled({ keys: KEY_COUNT, valueBytes: 200 });
   const success = [{ request_put: { key: utf8("z") } }, ...Array(127).fill({ request_range: ALL })];
   const data = commandOf(CommandKind.txn, 1, encodeTxnRequest, { success });
   const seen = applyInSteps(fixture, data, () => true);

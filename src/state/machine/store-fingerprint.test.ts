@@ -45,3 +45,13 @@ test("corruption makes a fingerprint unknown, and other errors are not hidden", 
   expect(failingWith(new DatabaseDamage("db", "broken"))).toBe(UNKNOWN_HASH);
   expect(() => failingWith(new TypeError("bug"))).toThrow("bug");
 });
+
+test("the row without a key that a restore leaves is skipped", () => {
+  const log = new CommandLog();
+  log.txn([put("a")]);
+  log.database.commitNow();
+  const before = fingerprintOf(log.store, log.database);
+  log.database.appendRevision(9, 0, false, utf8(""));
+  log.database.commitNow();
+  expect(fingerprintOf(log.store, log.database)).toBe(before);
+});

@@ -312,3 +312,15 @@ test("each phase of a transaction and of its repeat pauses when the budget is sp
     runPaced(runReadOnly(log.store, txnOf(many(100, () => range("a")))), 1, 5).units,
   ).toBeWithin(20, 50);
 });
+
+test("an operation is charged when it is chosen, checked and run, and once in a repeat", () => {
+  const log = new CommandLog();
+  const unitsFor = (count) =>
+    runPaced(
+      log.steps("txn", { success: many(count, () => nested([])) }, { once: `${count}` }),
+      5,
+      5,
+    ).units;
+  unitsFor(1);
+  expect([1, 2].map(() => Math.round(unitsFor(104) - unitsFor(4)))).toEqual([75, 25]);
+});
