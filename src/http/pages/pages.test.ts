@@ -173,6 +173,8 @@ test("a certificate's name is no user of the gateway, and said to be none", asyn
     400,
     "CommonName of client sending a request against gateway will be ignored and not used as expected\n",
   ]);
+  expect((await app.fetch("/v3/kv/put", put, named)).status).toBe(400);
+  expect((await app.fetch("/other/v3/kv/put", put, named)).status).toBe(404);
   expect((await app.fetch("/version", {}, named)).status).toBe(200);
   expect((await app.fetch("/v3/kv/put", put, { isTls: true })).status).toBe(200);
   count = false;

@@ -1,4 +1,4 @@
-import { describe, expect, test } from "bun:test";
+import { describe, expect, mock, spyOn, test } from "bun:test";
 import {
   type CallContext,
   type EtcdError,
@@ -7,6 +7,7 @@ import {
   errNotSupportedForLearner,
   errPermissionDenied,
   errWatchCanceled,
+  METHODS,
   type PutRequest,
   type Services,
   type StreamCall,
@@ -16,15 +17,15 @@ import { SimClock } from "../../io/testing/sim-clock.ts";
 import type { Access } from "../access/access.ts";
 import { wrapServices } from "../methods/wrap-services.ts";
 import { FakeNode } from "../testing/fake-node.ts";
-import { OPEN_ACCESS } from "../testing/stand-ins.ts";
 import { newTestCall, TestStream } from "../testing/test-call.ts";
-import { FakeWatchCall } from "../watch/testing/watch-fixture.ts";
 import { CallGate } from "./call-gate.ts";
 
 const NEVER = undefined as never;
 const STREAMS = ["rangeStream", "watch", "leaseKeepAlive", "snapshot", "observe"];
 
-function open(access = OPEN_ACCESS) {
+const OPEN_ACCESS = { isOn: () => false, standing: () => null };
+
+function open(access = OPEN_ACCESS, parts = {}) {
   const clock = new SimClock();
   const node = new FakeNode();
   const clientRequests = new Labelled(() => new Counter());
@@ -45,6 +46,7 @@ function open(access = OPEN_ACCESS) {
     followsEtcd: false,
     isLearner: () => role.isLearner,
     clientRequests,
+    ...parts,
   });
   const called: string[] = [];
   const streams: StreamCall<unknown>[] = [];
@@ -70,6 +72,151 @@ function open(access = OPEN_ACCESS) {
   };
   return { clientRequests, clock, node, role, gate, called, requests, streams, api, openStream };
 }
+
+/** Calls a method. `call.served` is what its service received, if the gate admitted the call. */
+function send(gate, name, context = {}, request = {}, call = new TestStream(1)) {
+  Object.assign(call.context, context);
+  const row = METHODS.find((each) => each.name === name);
+  gate.guard(row, (_, served) => Object.assign(call, { served }))(request, call);
+  return call;
+}
+
+const namesWhere = (matches) =>
+  METHODS.map(({ name }) => name)
+    .filter(matches)
+    .sort();
+
+describe("CallGate in every state", () => {
+  const FLAGS =
+    "learner leaderless strict authOn undecided denied stalled limited down serializable".split(
+      " ",
+    );
+
+  function expectedOutcome(is, name, check, isStream) {
+    const unavailable = is.down || is.limited ? `no ${name}` : null;
+    if (is.stalled && unavailable) return unavailable;
+    if (is.stalled && isStream && is.strict && !is.serializable) return errNoLeader;
+    if (is.authOn && is.undecided && check !== "nothing") return "waits";
+    const rejection =
+      (is.learner && !["Status", "Snapshot"].includes(name) && errNotSupportedForLearner) ||
+      (is.strict && is.leaderless && errNoLeader) ||
+      (is.authOn && is.denied && check);
+    if (rejection) return is.down ? "no Liveness" : rejection;
+    return unavailable ?? "served";
+  }
+
+  function openIn(is) {
+    const access = {
+      isOn: () => is.authOn,
+      isDecided: () => !is.undecided,
+      whenDecided: () => {},
+      refuse: (_, need) => (is.denied ? need : null),
+      refuseAdmin: () => (is.denied ? "current root" : null),
+      refuseToken: (_, isRequired) => (is.denied ? `token required: ${isRequired}` : null),
+      standing: () => null,
+    };
+    const check = (name) => (is.down || (is.limited && name !== "Liveness") ? `no ${name}` : null);
+    return open(access, {
+      serving: { check },
+      stall: { cause: is.stalled ? "disk" : null },
+      isLearner: () => is.learner,
+      node: { leader: () => (is.leaderless ? 0n : 1n), onLeadership: () => {} },
+    }).gate;
+  }
+
+  test("a call is served, waits, or gets the first error that applies", () => {
+    const methods = [
+      ["Authenticate", "nothing", false],
+      ["AuthStatus", "token required: false", false],
+      ["Status", "login", false],
+      ["Snapshot", "root", true],
+      ["SettingSet", "current root", false],
+      ["RangeStream", null, true],
+    ];
+    for (let bits = 0; bits < 1 << FLAGS.length; bits++) {
+      const is = Object.fromEntries(FLAGS.map((flag, i) => [flag, ((bits >> i) & 1) === 1]));
+      const gate = openIn(is);
+      const outcomes = methods.map(([name]) => {
+        const call = send(
+          gate,
+          name,
+          { requireLeader: is.strict },
+          { serializable: is.serializable },
+        );
+        return call.served ? "served" : (call.error ?? "waits");
+      });
+      expect(outcomes, JSON.stringify(is)).toEqual(
+        methods.map((row) => expectedOutcome(is, ...row)),
+      );
+    }
+  });
+
+  test("an operation outside the API is checked like a unary call that needs no permission", () => {
+    expect(openIn({ authOn: true, denied: true }).refuse({})).toBe("nothing");
+    expect(openIn({ limited: true }).refuse({})).toBeNull();
+    expect(openIn({ limited: true }).refuse({}, "Restore")).toBe("no Restore");
+    const node = new FakeNode();
+    node.become(1, 2n);
+    const { gate } = open(OPEN_ACCESS, { node });
+    node.become(1, 0n);
+    expect(gate.refuse({ requireLeader: true })).toBe(errNoLeader);
+    expect(send(gate, "Watch", { requireLeader: true }).error).toBeNull();
+  });
+});
+
+describe("CallGate and running calls", () => {
+  const streams = METHODS.filter((row) => row.serverStream).map(({ name }) => name);
+
+  test.each([
+    ["failLongCalls", false, [...streams, "Compact", "Defragment", "Hash", "HashKV", "KeyHistory"]],
+    ["releaseWaitingClients", false, ["Campaign", "Lock", "Observe"]],
+    ["releaseWaitingClients", true, [...streams, "Campaign", "Lock"]],
+  ])("%s with hasleader %p ends only its own kinds of calls", (action, requireLeader, names) => {
+    const { gate, node } = open();
+    node.become(1, 2n);
+    const ended = namesWhere((name) => {
+      const running = send(gate, name, { requireLeader });
+      const aborted = Object.assign(new TestStream(1), { aborted: true });
+      send(gate, name, { requireLeader }, {}, aborted);
+      const { served: finished } = send(gate, name, { requireLeader });
+      finished.fail(errWatchCanceled);
+      finished.refuse = mock();
+      gate[action](errNoLeader);
+      expect(finished.refuse).not.toHaveBeenCalled();
+      expect(aborted.error).toBeNull();
+      return running.error === errNoLeader;
+    });
+    expect(ended).toEqual(names.sort());
+  });
+
+  test("an exception in a service fails its call", () => {
+    const { gate } = open(OPEN_ACCESS, { corruption: { errorOf: ({ message }) => message } });
+    const call = newTestCall();
+    gate.guard(METHODS[0], () => {
+      throw new Error("bad page");
+    })({}, call);
+    expect(call.error).toBe("bad page");
+  });
+
+  test("the calls of idle clients are not demand, and watches are reported separately", () => {
+    const { gate } = open();
+    expect([gate.takeDemand(), gate.takeWatchDemand()]).toEqual([false, false]);
+    const idle = namesWhere((name) => {
+      send(gate, name);
+      expect(gate.takeWatchDemand()).toBe(name === "Watch");
+      return !gate.takeDemand();
+    });
+    expect(idle).toEqual(["LeaseKeepAlive", "MemberList", "Status", "Watch"]);
+  });
+
+  test("counters are cached for at most 1,000 client versions", () => {
+    const { gate, clientRequests } = open();
+    for (let i = 1; i <= 1001; i++) send(gate, "Put", { clientApiVersion: `${i}` });
+    const lookUp = spyOn(clientRequests, "with");
+    for (const clientApiVersion of ["1000", "1001"]) send(gate, "Put", { clientApiVersion });
+    expect(lookUp.mock.calls).toEqual([["unary", "1001"]]);
+  });
+});
 
 describe("CallGate and learners", () => {
   test("a learner serves its status, serializable ranges and snapshots, and nothing else", () => {
@@ -192,7 +339,11 @@ describe("CallGate and tokens that the log may still bring", () => {
 
   test("a stream's requests are held back", () => {
     const { api, called, decide } = openUndecided();
-    const call = new FakeWatchCall();
+    const call = new TestStream(1);
+    call.pause = () => Object.assign(call, { paused: true });
+    call.resume = () => Object.assign(call, { paused: false });
+    // Only the memory of the call counts, and not that of its connection.
+    call.connection = new Uint8Array(64 << 20);
     api.watch.watch(call, call);
     expect([called, call.paused]).toEqual([[], true]);
     decide();
