@@ -10,7 +10,7 @@ import { FaultDisk, PowerCut } from "../../src/io/testing/fault-disk.ts";
 import { FaultFile } from "../../src/io/testing/fault-file.ts";
 import { SeededRandom } from "../../src/io/testing/seeded-random.ts";
 import { SimClock } from "../../src/io/testing/sim-clock.ts";
-import { forEachSeed } from "../../src/io/testing/test-seed.ts";
+import { forEachSeed, runs } from "../../src/io/testing/test-seed.ts";
 import { Member } from "../../src/server/index.ts";
 import { testMemberOptions } from "../../src/server/testing/stand-ins.ts";
 import { simCall } from "./sim-call.ts";
@@ -246,13 +246,13 @@ function run(seed: number): void {
 test(
   "a member loses no acknowledged write when the power goes",
   () => {
-    forEachSeed(Number(process.env.CAIRN_SEEDS ?? 20), run);
+    forEachSeed(Number(process.env.CAIRN_SEEDS ?? runs(48)), run);
   },
   NO_TIMEOUT,
 );
 
 test("a member loses no acknowledged write when the power fails during a defragmentation", () => {
-  forEachSeed(8, (seed) => {
+  forEachSeed(runs(24), (seed) => {
     const simulation = new Simulation(seed);
     const { disk, random } = simulation;
     simulation.start();

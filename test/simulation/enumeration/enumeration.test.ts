@@ -3,7 +3,8 @@ import { hasLongTests } from "../../support/long-test.ts";
 import { explore, play } from "./explore.ts";
 import { MODELS } from "./models.ts";
 
-test.each(MODELS)(
+// The variants with one founder run only with the long tests.
+test.each(MODELS.filter(({ name }) => hasLongTests || !name.includes("one founder")))(
   "every interleaving is safe and ends with a cluster that serves: $name",
   (each) => {
     const { counterexample, counts } = explore(
