@@ -300,3 +300,17 @@ test("without an authority nothing is issued, and what is damaged or a stranger'
   const text = files.write("text.crt", "nothing");
   expect((await run(`show ${text}`)).stderr).toContain("text.crt: no PEM certificate found");
 });
+
+test("in a file with an old and a new CA, the key selects the one that signs", async () => {
+  for (const directory of ["old", "new"]) await run("init", directory);
+  await run("issue client forgotten", "old");
+  const leaf = join(files.path, "old", "client-forgotten.crt");
+  const rejected = await run(`verify ${leaf}`, "new");
+  expect(rejected.stdout).toContain("a different CA with the same name");
+  const roots = ["old", "new"].map((name) => readFileSync(join(files.path, name, "ca.crt")));
+  const bundle = files.write("both.crt", roots.join(""));
+  expect((await run(`renew --ca ${bundle} ${leaf}`, "new")).code).toBe(0);
+  expect((await run(`verify ${leaf}`, "new")).code).toBe(0);
+  const withOtherKey = await run(`renew --ca ${bundle} ${leaf}`);
+  expect(withOtherKey.stderr).toContain("does not match the certificate");
+});

@@ -72,9 +72,13 @@ export function readAuthority(flags: FlagSet): Issuer & { certificate: X509Certi
         `or run \`cairn cert init\` to create a CA`,
     );
   }
-  const certificate = readCertificates(paths.certificate)[0]!;
+  // While a CA is replaced, its file contains several roots. An intermediate CA must precede its chain.
+  const candidates = readCertificates(paths.certificate).filter(
+    (each, index) => index === 0 || isIssuer(each, each),
+  );
   const key = readKey(paths.key);
-  if (!certificate.checkPrivateKey(key)) {
+  const certificate = candidates.find((each) => each.checkPrivateKey(key));
+  if (certificate === undefined) {
     fail(`the key ${paths.key} does not match the certificate ${paths.certificate}`);
   }
   if (!certificate.ca) fail(`${paths.certificate} is not a CA certificate`);

@@ -79,7 +79,11 @@ function problemOf(
   const chain = [leaf!];
   for (let at = leaf!; !authorities.some((each) => isIssuer(each, at)); ) {
     const above = others.find((each) => !chain.includes(each) && isIssuer(each, at));
-    if (above === undefined) return `not signed by the CA; its issuer is ${oneLine(at.issuer)}`;
+    if (above === undefined) {
+      const hasSameName = authorities.some(({ subject }) => subject === at.issuer);
+      const hint = hasSameName ? " (a different CA with the same name)" : "";
+      return `not signed by the CA; its issuer is ${oneLine(at.issuer)}${hint}`;
+    }
     chain.push(above);
     at = above;
   }
