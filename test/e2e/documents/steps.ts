@@ -153,7 +153,7 @@ const OPERATOR_PAGES: Pages = {
         before:
           "until ETCDCTL_CACERT=certs/new/ca.crt cairn ctl endpoint health; do sleep 0.2; done",
       },
-      "mkdir -p certs/old": { check: QUORUM_WITH_NEW_CA },
+      "ls certs/new/ca.key": { check: QUORUM_WITH_NEW_CA },
     },
   },
   "docs/guides/self-managing.md": {
