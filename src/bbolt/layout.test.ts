@@ -405,3 +405,23 @@ test("in a tree of two levels too, the neighbour of a thinned leaf is read befor
   write.root().delete(utf8("n"));
   expect(write.root().rootUnit().children.map(Boolean)).toEqual([false, true, true]);
 });
+
+test("the position of a walk applies only to the bucket that it names", () => {
+  const { file, meta } = builtTree([
+    leaf(bucketEntry("b", 4)),
+    branch({ a: 5, x: 6 }),
+    leaf("a"),
+    leaf("x"),
+  ]).beginRead();
+  const pagesFrom = (bucket) =>
+    Array.from(
+      walkTree(file, meta, { from: [utf8(bucket), utf8("x")] }),
+      ({ page }) => page.pageId,
+    );
+  expect(["a", "b"].map(pagesFrom)).toEqual([[4, 5, 6], [6]]);
+});
+
+test("a leaf is merged again if it is still too small after a merge", () => {
+  const tree = builtTree([branch({ a: 4, f: 5, m: 6 }), leaf("a"), leaf("f"), leaf("m", "n")]);
+  expect(layoutAfter(tree, 0.5, (root) => root.delete(utf8("n")))).toBe("3");
+});

@@ -261,7 +261,7 @@ test("a snapshot succeeds although a free page cannot be read", () => {
 });
 
 test("a last commit is kept if the freelist of the state before it is corrupt", () => {
-  const [, content] = versions(2, 10);
+  const content = versions(4, 10).at(-1);
   for (const pageId of [
     decodeMetaPage(pageOf(content, 0)).freelistPageId,
     storedRuns(content)[0].page.pageId,

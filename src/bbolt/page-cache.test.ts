@@ -104,7 +104,7 @@ test.each([20, 128, 250])(
     const added = [4, 5, 7, 8, 9];
     for (const id of added) cache.put(pageOf(id));
     for (let i = 1; i < count; i += 4) cache.drop(ids[i]);
-    cache.scale(0.6);
+    cache.scale(0.55);
     expect([...read, ...added].filter((id) => cache.get(id) === null)).toEqual([]);
   },
 );

@@ -209,3 +209,16 @@ test("the search for the main bucket passes the buckets before it", () => {
   copy();
   expect(pagesRead()).not.toContain("7");
 });
+
+test("the leaves of the main bucket are not read twice if the bucket of buckets has a branch", () => {
+  const nodes = [
+    branch({ b: 4 }),
+    leaf(bucketEntry("b", 5)),
+    branch({ a: 6, x: 7 }),
+    leaf("a"),
+    leaf("x"),
+  ];
+  const { copy, pagesRead } = copying(builtFile(nodes));
+  copy();
+  expect(pagesRead()).not.toContain("7");
+});

@@ -169,3 +169,19 @@ test("a lower key is put into its own leaf after the last leaf was emptied", () 
   root.put(utf8("b"), keyOf(1));
   expect(root.get(utf8("b"))).toEqual(keyOf(1));
 });
+
+test("a commit keeps the checksums of the buckets and leaves that it does not change", () => {
+  const tree = builtTree([leaf()]);
+  for (const [name, count] of [
+    ["a", 3],
+    ["b", 3],
+    ["b", 1],
+  ]) {
+    const write = tree.beginWrite();
+    const bucket = write.root().createBucketIfMissing(utf8(name));
+    for (let n = 0; n < count; n++) bucket.put(keyOf(n), new Uint8Array(600));
+    write.commitNow();
+  }
+  const check = new TreeCheck(tree.beginRead());
+  expect([check.run(), check.hasAllChecksums]).toEqual([[], true]);
+});

@@ -322,3 +322,16 @@ test("a commit returns the memory of its pages once they are written, and a roll
   write.rollback();
   expect(() => write.plan()).toThrow("takes changes");
 });
+
+test.each([
+  [32_766, false],
+  [32_767, true],
+])("by default, %d free pages are stored in a usage map: %p", (count, isMap) => {
+  const file = builtFile([leaf()], [], { pageCount: 40_000 });
+  file.preallocate(40_000 * PAGE_BYTES);
+  const write = TreeFile.open(file, { pageCacheBytes: 0 }).beginWrite();
+  // The page of the previous freelist becomes free too.
+  write.free(4, count - 1);
+  write.plan();
+  expect(write.usageMap !== null).toBe(isMap);
+});

@@ -73,3 +73,21 @@ test.each([
 test("a quorum that was slow but needs no snapshot does not end a long wait early", () => {
   expect(hang(newLeader(), { delayTicks: 30 })).toEqual([null, 1]);
 });
+
+test("no probe is appended while the others have not acknowledged the last entry", () => {
+  const leader = newLeader();
+  const onTick = (tick) => {
+    if (tick === 2)
+      for (const from of [2, 3]) leader.raft.step(accepted({ from, term: 1, index: 2 }));
+    if (tick === 5) leader.propose("b");
+  };
+  expect(hang(leader, { fast: [], ticks: 6, onTick })).toEqual([null, 1]);
+});
+
+test("the wait for the others starts over with the leader's next write", () => {
+  const leader = newLeader();
+  hang(leader, { fast: [], ticks: 30 });
+  leader.sync();
+  leader.tick();
+  expect(hang(leader, { delayTicks: 10 })).toEqual(hang(newLeader(), { delayTicks: 10 }));
+});

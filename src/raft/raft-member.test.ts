@@ -466,3 +466,12 @@ test("a snapshot that ends at a conflicting, committed entry is not installed", 
     [1],
   ]);
 });
+
+test("after a rejection, the leader probes again even while the entries are being read from disk", () => {
+  const cluster = TestCluster.of(3, { terms: [1, 1, 1] });
+  cluster.isolate(3);
+  const leader = cluster.elect(1);
+  leader.log.entries = () => [];
+  leader.raft.step(rejected({ from: 3, term: 2, index: 3, hint: [1, 1] }));
+  expect(leader.settle()).toMatchObject([{ kind: "append", previousIndex: 1, entries: [] }]);
+});

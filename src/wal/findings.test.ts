@@ -343,6 +343,7 @@ test("a record that contradicts the log is corrupt at its own offset", () => {
     offset: 416,
     reason: "entry 3 follows entry 1",
   });
+  expect(() => world.recover()).toThrow("entry 3 follows entry 1");
 });
 
 test("the check reports a commit index beyond the last entry", () => {

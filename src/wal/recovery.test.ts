@@ -316,3 +316,35 @@ test("a start with little memory leaves the committed entries of any number of t
   }
   expect(world.write([], 5).write([], 5).recover().entries).toEqual([]);
 });
+
+test("a first batch with a sector of zeros is corrupt and not torn, because it was synced before it got its name", () => {
+  const world = new TestLog().edit(withHeader(0, { bytes: 1024 }));
+  expect(() => world.recover()).toThrow("does not match its checksum");
+});
+
+test("the check knows the last term of a log whose remaining segment has no entries", () => {
+  const world = new TestLog().write([entryAt(1, 7)], 1);
+  world.log.leaveSegment(world.path(), () => world.log.releaseBefore(2));
+  expect(world.verify()).toMatchObject({
+    verdict: "clean",
+    firstIndex: 0,
+    lastIndex: 1,
+    lastTerm: 7,
+  });
+});
+
+test("a start blames the segment whose first header is corrupt, and wipes nothing in the one before", () => {
+  const world = new TestLog({ segmentBytes: 1032 }).commit(4);
+  const { operationCount } = world.edit(flipped(9), world.path(1)).disk;
+  expect(() => world.recover()).toThrow(`${world.path(1)} at offset 0`);
+  expect(world.disk.operationCount).toBe(operationCount);
+});
+
+test("a mark whose last byte has changed is torn, and one more byte behind it is corruption", () => {
+  const verdictWith = (...positions) => {
+    const world = new TestLog().commit(2);
+    world.log.markSynced();
+    return world.edit(flipped(...positions)).verify().verdict;
+  };
+  expect([verdictWith(815), verdictWith(815, 816)]).toEqual(["torn", "damaged"]);
+});

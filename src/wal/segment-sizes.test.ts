@@ -129,3 +129,10 @@ test.each([
     ]);
   },
 );
+
+test("the size of segments depends on the volume of the log's own directory", () => {
+  const disk = new FaultDisk();
+  disk.makeDirectory("/wal");
+  disk.freeBytes = (directory) => (directory === "/wal" ? 16e6 : 0);
+  expect(new SegmentSizes({ disk, directory: "/wal" }).forSyncTime(1000, 0)).toBe(1e6);
+});

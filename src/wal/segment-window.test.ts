@@ -70,3 +70,9 @@ test.each([0, 5, 128 * KIB - 1, 128 * KIB, 300 * KIB - 1])(
     expect(Math.max(...reads)).toBe(128);
   },
 );
+
+test("a window moves back for an earlier position", () => {
+  const { window } = windowOver(1000, [10]);
+  window.locate(11, 1);
+  expect([window.locate(10, 1), window.bytes[0]]).toEqual([0, 1]);
+});
