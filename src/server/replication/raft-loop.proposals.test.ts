@@ -231,16 +231,19 @@ describe("a leader", () => {
     expect(loop.isOverloaded()).toBe(false);
   });
 
-  test("sends snapshots through their own channel, and a heartbeat over each new connection", () => {
-    const { node, loop, sent, receive, sendSnapshot } = leading();
-    node.storage.saveSnapshot({ index: 1, term: 2, configuration: node.raft.configuration });
-    node.storage.compact(1);
-    sent.length = 0;
-    loop.memberConnected(8n);
-    receive(heartbeatResponse({ ...FROM_PEER, from: 9 }));
-    expect(sendSnapshot.mock.calls).toMatchObject([[{ kind: "snapshot", to: 9n }]]);
-    expect(sent).toMatchObject([{ kind: "heartbeat", to: 8n }]);
-  });
+  test.each([[[]], [[8n]]])(
+    "sends snapshots through their own channel, and a heartbeat over each new connection (case %#)",
+    (connected) => {
+      const { node, loop, sent, receive, sendSnapshot } = leading();
+      node.storage.saveSnapshot({ index: 1, term: 2, configuration: node.raft.configuration });
+      node.storage.compact(1);
+      sent.length = 0;
+      for (const member of connected) loop.memberConnected(member);
+      receive(heartbeatResponse({ ...FROM_PEER, from: 9 }));
+      expect(sendSnapshot.mock.calls).toMatchObject([[{ kind: "snapshot", to: 9n }]]);
+      expect(sent).toMatchObject(connected.map((to) => ({ kind: "heartbeat", to })));
+    },
+  );
 });
 
 describe("a follower", () => {
