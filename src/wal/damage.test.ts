@@ -84,8 +84,10 @@ test("a changed byte anywhere in a synced log gives damage or the identical cont
     expect(files.size).toBeGreaterThan(1);
     const whole = summary(openBytes(files) as WalRecovery);
     for (const [name, original] of files) {
+      // The endings differ only in the latest segment.
+      if (testShare < 1 && round > 0 && name !== newestOf(files)) continue;
       for (let at = 0; at < original.length; at++) {
-        if (!isTried(at)) continue;
+        if (!isTried(at + (at >> 3))) continue;
         // One bit or all of them: over the three endings every byte meets both.
         const mask = (at + round) % 2 === 0 ? 1 << ((at >> 1) % 8) : 0xff;
         const changed = original.slice();

@@ -317,7 +317,7 @@ test("a start with little memory leaves the committed entries of any number of t
   expect(world.write([], 5).write([], 5).recover().entries).toEqual([]);
 });
 
-test("a first batch with a sector of zeros is corrupt and not torn, because it was synced before it got its name", () => {
+test("a first batch with a sector of zeros is corrupt, because it was synced before it got its name", () => {
   const world = new TestLog().edit(withHeader(0, { bytes: 1024 }));
   expect(() => world.recover()).toThrow("does not match its checksum");
 });
