@@ -176,10 +176,13 @@ test.each(["sweep", "load"])(
 );
 
 test("a sweep whose own revision is not durable yet commits it first", () => {
-  const { database, put, compact } = newTestStore();
+  const { database, store, put, compact } = newTestStore();
   put("a");
   database.commitNow();
-  expect(compact(put(["a", "a"]))).toMatchObject({ removedRows: 2, keptRows: 1 });
+  store.scheduleCompaction(put(["a", "a"]));
+  withBudget(100, () => store.compactionStep());
+  expect([store.sweptRows, store.durableRevision()]).toEqual([0, 3]);
+  expect(compact()).toMatchObject({ removedRows: 2, keptRows: 1 });
 });
 
 test.each([4, 5, 6])(

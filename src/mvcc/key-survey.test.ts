@@ -98,6 +98,7 @@ test("the latest size is sampled evenly, unless the total of exactly this prefix
   expect(estimate("l")).toEqual({ result: 4500, units: expect.closeTo(54) });
   longestStep(() => store.countStep());
   expect([estimate("l").result, estimate("m").result]).toEqual([5500, 4500]);
+  expect(store.survey().bytesOfRange(utf8("k1200"), utf8("l"), 9)).toEqual({ bytes: 90, keys: 9 });
   expect(store.survey().bytesOfRange(utf8("k1298"), utf8("l"), 9)).toEqual({ bytes: 20, keys: 2 });
 });
 

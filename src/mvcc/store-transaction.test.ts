@@ -111,10 +111,12 @@ test.each([127, 128, 129, 257])(
 );
 
 test.each([3, 20_000])("a value of %i bytes is taken from the middle of its request", (length) => {
+  const { store } = newTestStore();
   const [transaction, bytes] = [
-    newTestStore().store.beginTransaction(),
+    store.beginTransaction(),
     new Uint8Array(length + 9).fill(7, 4, -5),
   ];
   transaction.putPart(A, bytes, 4, 4 + length, 0n);
+  expect(store.bytesOf(A)).toBe(1 + length);
   expect(transaction.getRecord(A)).toEqual(encodeRecord(A, 2, 2, 1, bytes.slice(4, -5), 0n));
 });

@@ -18,7 +18,7 @@ test("a view inside a revision sees exactly the changes before its limit", () =>
     expect(runSteps(view.count(...ALL_KEYS))).toBe(list.count);
     return list.count === 41 ? list.records()[0] : undefined;
   };
-  for (const changes of ["++-+", "+-++", "-+"]) {
+  for (const changes of ["++-+", "+-++", "-+", "+-"]) {
     const transaction = store.beginTransaction();
     for (const change of changes) {
       views.push([

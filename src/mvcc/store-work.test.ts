@@ -81,3 +81,14 @@ test("keys that are read often do not displace each other's records", () => {
   // A record that is kept must not be in memory that the next read reuses.
   expect(lookups.mock.calls.map(([, , peeks]) => peeks)).toEqual(new Array(20).fill(false));
 });
+
+test("a compaction drops the prepared counts of its history", () => {
+  const { store, put, replace } = newTestStore();
+  for (let i = 0; i < 2; i++) put(numbered(40));
+  replace();
+  withBudget(100, store.survey().prepareCounts(...ALL_KEYS, 2));
+  const countUnits = () => unitsOf(() => runSteps(store.view(2).count(...ALL_KEYS)));
+  expect(countUnits()).toBeCloseTo(1);
+  store.scheduleCompaction(3);
+  expect(countUnits()).toBeGreaterThan(10);
+});

@@ -142,6 +142,8 @@ test("a row has the term and one mark for each second with writes", () => {
   expect(rowsOf(database)).toEqual([[6, 1, 100, 3, 102, 5, -102]]);
   for (const revision of [5, 5, 7]) times.noteStep(revision);
   expect(decodeCbor(database.get("meta", utf8("cairnClockSteps")))).toEqual([5, 7]);
+  for (const second of [90, 91]) times.note(second, 7, NONE);
+  expect(rowsOf(database)).toEqual([[6, 1, 100, 3, 102, 5, -102, 7, 91]]);
 });
 
 test.each([

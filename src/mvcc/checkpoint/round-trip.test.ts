@@ -312,3 +312,17 @@ test("the changed keys of a delta are found without a search, unless they were d
   newTestStore({ database, checkpoint: checkpointSource(concatBytes(segments)) });
   expect(searches).toHaveBeenCalledTimes(1);
 });
+
+test("deltas that add keys one by one and in bulk can follow each other", () => {
+  const { database, store, put } = newTestStore();
+  put("a");
+  const segments = [checkpointSegment(store)];
+  for (const [at, name] of [..."bcde"].entries()) {
+    // Only a store that has loaded the file knows which keys are new.
+    const checkpoint = at % 2 === 0 ? undefined : checkpointSource(concatBytes(segments));
+    const next = newTestStore({ database, checkpoint });
+    const revision = next.put(name);
+    segments.push(checkpointSegment(next.store, revision - 1));
+  }
+  expectLoaded(database, segments);
+});

@@ -29,3 +29,16 @@ test.each([8, 9, 10, 17])(
     }
   },
 );
+
+test.each([1, 3])(
+  "an entry that was hashed during %i lookups can be reused for another key",
+  (lookupCount) => {
+    const index = new KeyIndex({ hashSeed: 1 });
+    for (let i = 0; i < 17; i++) index.restored.add(utf8(`${i}`), 2, TOMBSTONE_BIT, 0, 0, false, 0);
+    const key = utf8("new");
+    for (let i = 0; i < lookupCount; i++) index.find(key);
+    index.remove(1);
+    index.put(0, key, 3, 0, false, 0);
+    expect([1, 2, 3].map(() => index.find(key))).toEqual([1, 1, 1]);
+  },
+);

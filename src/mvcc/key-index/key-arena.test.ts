@@ -4,7 +4,7 @@ import { MemorySearch } from "./memory-search.ts";
 
 const MIB = 2 ** 20;
 
-test.each([2, 6, 7, 255, 65_534, 65_535, 65_539])(
+test.each([2, 6, 7, 255, 65_534, 65_535, 65_538, 65_539])(
   "a key of %i bytes differs from its closest neighbors",
   (length) => {
     const arena = new KeyArena();
@@ -37,7 +37,7 @@ test.each([2, 6, 7, 255, 65_534, 65_535, 65_539])(
   },
 );
 
-test.each([65_534, 65_535, MIB - 6, MIB + 2])(
+test.each([65_534, 65_535, 65_539, MIB - 6, MIB + 2])(
   "the chunks of freed keys of %i bytes are released and reused",
   (length) => {
     const arena = new KeyArena();

@@ -372,3 +372,10 @@ test("KeyIndex refuses changes that would break it, and its check notices wrong 
   ])
     expect(() => index.restored.add(key, main, 0, 1, version, false, 0)).toThrow("beyond 2^48");
 });
+
+test("the check of an index covers its tree", () => {
+  const index = new KeyIndex({ hashSeed: 1 });
+  for (const name of "ab") index.put(0, utf8(name), 2, 0, false, 0);
+  index.delete(1, utf8("b"), 3, 0);
+  expect(() => index.check()).toThrow("living mark");
+});

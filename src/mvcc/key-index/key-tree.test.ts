@@ -57,7 +57,7 @@ test.each([
   },
 );
 
-test.each([0, 110, 111, 3960, 3961, 5000])(
+test.each([0, 110, 111, 3960, 3961, 5000, 7921])(
   "a tree is built from %i sorted keys, with room in each leaf",
   (count) => {
     const tree = new KeyTree(entries, keys);

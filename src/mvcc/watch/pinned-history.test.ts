@@ -105,3 +105,12 @@ test("waiting revisions that must be read from history keep their oldest pin", (
   fixture.run();
   expect([sink.seen, sink.bytes, fixture.source.pinCount]).toEqual([["2@4"], 2 * WHOLE, 0]);
 });
+
+test("a pin that gives way stops its timer, even if its watcher never reads again", () => {
+  const fixture = start();
+  fixture.watch().writable = false;
+  fixture.write("a", 1, FROM_HISTORY);
+  expect([fixture.source.pinCount, fixture.clock.pendingCount]).toEqual([1, 1]);
+  fixture.hub.expirePins();
+  expect([fixture.source.pinCount, fixture.clock.pendingCount]).toEqual([0, 0]);
+});

@@ -192,3 +192,10 @@ test("cached parts without a wanted event are skipped in steps", () => {
     units: expect.closeTo(20 * (1 + 1 / 8)),
   });
 });
+
+test("a bisection to the last key of a chunk is charged for each of its seeks", () => {
+  const { source, open } = survey(numbered(127), 1);
+  source.changesRead = 0;
+  const { units } = runPaced(open("k1126", "").next());
+  expect([source.changesRead, Math.floor(units)]).toEqual([7 + 1, 7 * 3 + 3]);
+});

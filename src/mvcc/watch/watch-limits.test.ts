@@ -292,3 +292,45 @@ test.each([
     expect(fixture.source.changesRead > 0).toBe(isSurveyed);
   },
 );
+
+test("a window of old history does not delay the events of synced watchers", () => {
+  const fixture = new WatchFixture();
+  for (const bytes of [4 * MIB, 1]) fixture.write("a", bytes);
+  const [synced, late] = [fixture.watch("b", ""), fixture.watch("a", "", { startRevision: 2 })];
+  late.deliver = () => {
+    late.writable = false;
+    fixture.write("b");
+    late.seen = [...synced.seen];
+  };
+  fixture.run();
+  expect(late.seen).toEqual(["1@4"]);
+});
+
+test("nothing is read for a watcher that is canceled before its turn, and merging changes no batch", () => {
+  const fixture = new WatchFixture();
+  const [first, second] = [false, true].map((withPrevious) =>
+    fixture.watch("a", "", { withPrevious }),
+  );
+  first.deliver = () => second.set.cancel(0);
+  fixture.stall();
+  for (let i = 0; i < 2; i++) fixture.write("a");
+  fixture.run();
+  expect([
+    fixture.source.previousRead,
+    ...fixture.source.log.map(({ events }) => events.length),
+  ]).toEqual([0, 1, 1, 1]);
+});
+
+test("the survey that was used least recently is dropped first", () => {
+  const fixture = new WatchFixture();
+  fixture.watch().writable = false;
+  for (let i = 0; i < 5; i++) fixture.write(["a", "b"], 4 * MIB);
+  const isKept = (startRevision) => {
+    const sink = fixture.watch("a", "", { startRevision });
+    sink.deliverLarge = () => sink.set.close();
+    fixture.source.changesRead = 0;
+    fixture.run();
+    return fixture.source.changesRead === 0;
+  };
+  expect([2, 3, 4, 5, 2, 6, 2, 3].filter(isKept)).toEqual([2, 2]);
+});

@@ -76,3 +76,9 @@ test("samples become rarer as the history grows", () => {
   // Only taking a sample reads the revision.
   expect(revision.mock.calls.length).toBeWithin(200, 250);
 });
+
+test("after a compaction inside of loaded history, the middle is that of the rest", () => {
+  const { facts, ledger } = setup({ keyCount: 4 });
+  facts.compactRevision = 60;
+  expect(ledger.middleRevision()).toBe(80);
+});

@@ -172,6 +172,7 @@ test("a large transaction needs a user even without keys, and obeys the alarms",
   expect(log.run("txn", { success: [put("w", { lease: 9n })], failure }, ROOT).message).toContain(
     "lease not found",
   );
+  expect(log.reply).toBeInstanceOf(EtcdError);
   log.alarm("NOSPACE");
   expect(log.run("txn", { success: [put("w")], failure }, ROOT)).toBe(errNoSpace);
   const { responses } = log.run("txn", { success: [range("r1")], failure }, ROOT);

@@ -43,6 +43,16 @@ test("a key is deleted when an open delete at or before it came after its last p
     {
       examples: [
         [
+          [
+            { deleteFrom: "a" },
+            { deleteFrom: "aa" },
+            { deleteFrom: "\xff" },
+            { put: "b" },
+            { deleteFrom: "b" },
+          ],
+          "b",
+        ],
+        [
           [{ deleteFrom: "b" }, { deleteFrom: "\xff" }, { deleteFrom: "a" }, { deleteFrom: "bb" }],
           "a",
         ],

@@ -248,7 +248,7 @@ test("a time mark deletes 256 expired rows, and a write four", () => {
   for (let i = 0; i < 300; i++) records.add(hashesOf(i >> 1, i % 2), [0]);
   tick(160);
   // The clock has a row, and so has each user.
-  expect(rowCount()).toBe(303 - 256);
+  expect([rowCount(), records.sizeBytes()]).toEqual([303 - 256, 0]);
   records.add(hashesOf(1), [0]);
   expect(rowCount()).toBe(303 - 256 - 4 + 2);
 });

@@ -166,3 +166,10 @@ test("a response is pending only if it has reads, and one after the last change 
   log.store.scheduleCompaction(log.store.revision());
   expect(log.reply.isCompacted(log.store)).toBe(false);
 });
+
+test("moving only the deadline adds nothing to the history", () => {
+  const log = start();
+  const { supersededBytes } = log.store.recordSizes();
+  log.txn([put("own", REFRESH)], { startMs: 1100 });
+  expect(log.store.recordSizes().supersededBytes).toBe(supersededBytes);
+});

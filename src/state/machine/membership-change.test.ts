@@ -123,6 +123,7 @@ test("membership changes follow etcd's rules, alike on every machine", () => {
             const after = memberRows(benches[0]!);
             expect(after).toEqual(before);
           } else {
+            expect(change.kind).toBe(request.change === "promote" ? "add-voter" : request.change);
             tellRaft(roles, change as MembershipChange);
           }
           checkAgainst(model, benches[0]!);

@@ -33,6 +33,7 @@ test.each([
   [{ min_mod_revision: 6 }, "ac", 0],
   [{ max_mod_revision: 5 }, "bd", 0],
   [{ min_create_revision: 4, limit: 2 }, "bd", 0],
+  [{ max_create_revision: 3 }, "ac", 0],
   [{ max_create_revision: 3, limit: 1 }, "a+", 0],
   [{ min_create_revision: 3, max_create_revision: 4 }, "ad", 0],
   [{ sort_order: DESCEND }, "dcba", 8],
@@ -87,6 +88,7 @@ test.each([
   [{ limit: 1, min_mod_revision: 1 }, 40],
   [{ limit: 1, sort_target: MOD, sort_order: ASCEND }, 200],
   [{ sort_target: MOD }, 1000],
+  [{ min_mod_revision: 9 }, 200],
 ])("a range of 600 keys with %j takes at most %i units, in steps", (fields, unitsMax) => {
   const { units } = runPaced(
     pendingOf(large, fields).read(large.store, new ResponseSize()),

@@ -114,16 +114,20 @@ test("a write that is not decoded gets the same results as a decoded one", () =>
     receiveTxn(txnBytes, 0, txnBytes.length),
   ];
   for (const request of received) expect(request).toBeInstanceOf(ReceivedWrite);
+  expect(checkTxn(received[1], 0).message).toContain("too many operations");
   const resultsOf = ([one, txn]) => [
     checkPut(one),
     putCost(one),
     checkTxn(txn, 1),
-    checkTxn(txn, 0),
     txnCost(txn),
     shortestTtlMs(txn),
     isReadOnlyTxn(txn),
   ];
-  expect(resultsOf(received)).toEqual(resultsOf(received.map((request) => request.decoded())));
+  // Reading a field would decode the request.
+  const withoutFields = received.map(({ putBytes }) =>
+    Object.assign(Object.create(ReceivedWrite.prototype), { putBytes }),
+  );
+  expect(resultsOf(withoutFields)).toEqual(resultsOf(received.map((request) => request.decoded())));
 });
 
 test("a transaction with one write in each branch needs no search for overlaps", () => {

@@ -96,14 +96,14 @@ test("an image is adopted only for its own restore, and right after the applied 
   expect(adopt(3, { ...REQUEST, sourceRevision: 1 })).toThrow("the image of another restore");
 });
 
-function preview(live, operations) {
+function preview(live, operations, stepUnits = 100) {
   const { database } = imageWith(operations);
   const loader = new StoreLoader({ database });
   runPaced(
     stepsOf(() => loader.step()),
     50,
   );
-  return runPaced(previewRestore(live, database, loader), 150, 100);
+  return runPaced(previewRestore(live, database, loader), 150, stepUnits);
 }
 
 test("a preview counts the differences, shows five of each kind, and releases the history", () => {
@@ -168,4 +168,13 @@ test("the search for removed keys ends with the fifth, and reads no values", () 
   const { result, units } = preview(live, [put("a")]);
   expect([result.removed, lookups.mock.calls]).toEqual([400, []]);
   expect(units).toBeWithin(2 * 128, 3 * 128);
+});
+
+test("the search for removed keys uses whole steps, and is skipped if there are none", () => {
+  const same = many(300, (i) => put(`k${i}`));
+  const [without, withRemoved] = [[], [put("z")]].map((extra) =>
+    preview(stateWith([...same, ...extra]), same, 1000),
+  );
+  expect(withRemoved.result.examples.removed).toEqual(['"z"']);
+  expect(withRemoved.units - without.units).toBeWithin(600, 750);
 });
