@@ -70,7 +70,7 @@ export class WatchSession extends StreamSession {
   }
 
   /** Like events, for values too large to print: keys, sizes of values and fragment marks. */
-  async shapes(watchId: string, count: number): Promise<void> {
+  async shapes(watchId: string, count: number, { onlyKeys = false } = {}): Promise<void> {
     const keys: Json[] = [];
     const fragments: Json[] = [];
     while (keys.length < count) {
@@ -82,7 +82,7 @@ export class WatchSession extends StreamSession {
       }
       fragments.push([(message.events as Json[]).length, message.fragment ?? false]);
     }
-    this.note("shapes", { watch_id: watchId }, { keys, fragments });
+    this.note("shapes", { watch_id: watchId }, onlyKeys ? { keys } : { keys, fragments });
   }
 }
 

@@ -347,7 +347,8 @@ const fragmentCases: Cases = {
     for (const id of [divided, undivided, small]) await watch.shapes(id, names.length);
     const start_revision = side.base + 2;
     const late = { ...whole(side), fragment: true, prev_kv: true, start_revision };
-    await watch.shapes(await watch.create(late), names.length);
+    // etcd does not fragment events that are ready before it has confirmed the watch, which is a matter of timing.
+    await watch.shapes(await watch.create(late), names.length, { onlyKeys: true });
   },
   "fragment: values of one revision each": async (side) => {
     const watch = side.watch();

@@ -21,6 +21,11 @@ const EDITS = [
   ["availability.test.ts", "[false, 3]", "[false, 2]"],
 ];
 
+/** A member serves the history until it has applied a compaction. The scenarios of later releases wait for that. */
+const WATCH_COMPACTED = 'const error = await failure(kv.watch("", { after: revision - 1 })';
+const AWAIT_ALL_MEMBERS = `
+  for (const url of urls) { const member = connect(url); await member.get("a"); await member.close(); }`;
+
 /** Returns the edit that makes a released test import one of today's modules. */
 function importToday(name: string, specifier: string): string[] {
   const path = join(repositoryDirectory, "src", "client", "public", specifier);
@@ -32,6 +37,7 @@ const RELEASES = [
     commit: "3a1f89b",
     entryPoints: ["index.ts", "connect.ts"],
     scenarios: "test/client/scenarios.ts",
+    scenarioEdit: [WATCH_COMPACTED, `${AWAIT_ALL_MEMBERS} ${WATCH_COMPACTED}`],
     // This test compares the wording of a message.
     outdated: "a call without an answer says why",
     hasRacyExample: true,
@@ -104,7 +110,7 @@ async function edit(path: string, from: string, to: string): Promise<void> {
   await Bun.write(path, parts.join(to));
 }
 
-for (const { commit, scenarios, outdated, edits = [], hasRacyExample } of RELEASES) {
+for (const { commit, scenarios, scenarioEdit, outdated, edits = [], hasRacyExample } of RELEASES) {
   describeLong(`today's packages pass what ${commit} had`, () => {
     const testIfCloned = test.concurrent.skipIf(!hasCommit(commit));
     const directory = join(root, commit);
@@ -143,6 +149,7 @@ for (const { commit, scenarios, outdated, edits = [], hasRacyExample } of RELEAS
     if (isSame) return;
 
     testIfCloned("scenarios", async () => {
+      if (scenarioEdit) await edit(join(directory, scenarios), ...scenarioEdit);
       const cluster = await Cluster.start("cairn", 3, join(directory, "cluster"), null);
       try {
         await using faults = serveFaults(cluster);
