@@ -97,6 +97,11 @@ export class PeerConnection {
     return this.#reader.hasPartialFrame;
   }
 
+  /** Number of checks since bytes last arrived. */
+  get silentChecks(): number {
+    return this.#silentChecks;
+  }
+
   get queuedBytes(): number {
     return this.#queue.bytes + this.#socket.writableLength;
   }

@@ -89,6 +89,23 @@ test.each([0, 1])("both connections are replaced if number %d loses its data", a
   expect(await urgentMs()).toBeLessThan(10);
 });
 
+test.each([
+  [0, "connection closed by the other member"],
+  [2000, "the member does not respond"],
+])(
+  "a connection that the other end closes after %d ms of silence reports: %s",
+  async (ms, reason) => {
+    const { network, a, b } = await slowPair();
+    const { socket } = network.connections.find(({ url }) => url === b.url);
+    socket.write = () => true;
+    await network.pass(ms);
+    expect(socket.destroyed).toBe(false);
+    network.breakConnections();
+    await network.pass(10);
+    expect(a.transport.statistics()[0].recentFailures).toEqual({ count: 1, reason });
+  },
+);
+
 test("each connection delivers the request that is made at its start before any message", async () => {
   const { b } = await slowPair((_network, a) => {
     a.onConnected = (member) => {

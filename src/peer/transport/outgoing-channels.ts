@@ -24,6 +24,7 @@ const CHECKS_PER_PING = 2;
 const PATIENT_CHECKS = 6;
 /** Segments count as recent for one to two of these periods. */
 const SEGMENTS_PERIOD_MS = 20_000;
+const NO_RESPONSE = "the member does not respond";
 const NO_SEGMENTS: SegmentCounts = { sent: 0, retransmitted: 0 };
 
 /** Receives the events of both connections. It must call `close` when either has ended. */
@@ -103,11 +104,20 @@ export class OutgoingChannels {
     if (this.#main.isReceiving) this.#owner.requests.extendBulk(checkIntervalMs);
     const silent = [this.#main, this.#urgent].find((each) => each?.isSilentFor(silentChecksMax));
     if (silent) {
-      silent.fail("the member does not respond");
+      silent.fail(NO_RESPONSE);
     } else if (silentChecksMax < PATIENT_CHECKS || ++this.#checks % CHECKS_PER_PING === 0) {
       ping(this.#main, nowMs);
       if (this.#urgent !== null) ping(this.#urgent, nowMs);
     }
+  }
+
+  /**
+   * Returns why the connections ended, given what the socket reported. Both ends time out a silent connection. If the
+   * other end does so first, the socket only reports that it was closed, although the cause is the silence.
+   */
+  causeOf(reason: string): string {
+    const silentChecks = Math.max(this.#main.silentChecks, this.#urgent?.silentChecks ?? 0);
+    return silentChecks > CHECKS_PER_PING ? NO_RESPONSE : reason;
   }
 
   /** Ends both connections without calling the owner. */

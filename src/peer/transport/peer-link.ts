@@ -261,7 +261,8 @@ export class PeerLink implements OutgoingChannelsOwner {
     this.counters.roundTripSeconds.observe(tookMs / 1000);
   }
 
-  onClosed(reason: string): void {
+  onClosed(socketReason: string): void {
+    const reason = this.#channels?.causeOf(socketReason) ?? socketReason;
     this.probe.reset();
     this.#channels?.close();
     const { clock, limits } = this.#services.options;
