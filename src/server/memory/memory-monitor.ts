@@ -117,6 +117,11 @@ export abstract class MemoryMonitor {
     return this.parts.isInMemory && this.collector.leftBytes >= marks.nearBytes ? limitBytes : null;
   }
 
+  /** Returns whether the control group has passed its first mark, which is closer to its limit than being crowded. */
+  isGroupShort(): boolean {
+    return this.#group.marks.pressureOf(this.collector.leftBytes) > 0;
+  }
+
   /** Returns whether the member rejects all writes that need memory. */
   isFull(): boolean {
     this.note();

@@ -147,6 +147,8 @@ test("a full control group shrinks the caches and a long history, but rejects no
   const guard = world.member.parts.memory;
   const { shares } = guard;
   memory.otherBytes = 20 * MIB;
+  // The spare room of an empty index counts as history, which the weight would make notable.
+  errorOf(world, world.put("key"));
   memory.group = () => ({ limitBytes: 128 * MIB, freeBytes: MIB });
   world.run(1000);
   for (let i = 0; i < 24; i++) {
@@ -179,6 +181,20 @@ test("the history of an idle member gives way when its control group fills up", 
   expect(reclaimer.compactionCount).toBe(1);
 });
 
+test("in a full control group, writes wait so that they cannot outrun the compactions", () => {
+  const { world, memory, reclaimer } = start();
+  memory.otherBytes = 20 * MIB;
+  for (let i = 0; i < 40; i++) errorOf(world, world.put("key", VALUE));
+  memory.group = () => ({ limitBytes: 128 * MIB, freeBytes: MIB });
+  for (let ms = 0; ms < 2000 && reclaimer.compactionCount === 0; ms++) world.run(1);
+  const { account } = world.member.parts;
+  const call = world.put("key", VALUE);
+  world.run(2);
+  expect(call.answered).toBe(false);
+  expect(errorOf(world, call)).toBeNull();
+  expect(account.historyMemoryBytes()).toBeLessThan(13 * MIB);
+});
+
 describe("under a limit of 6,400 bytes", () => {
   /** A step changes facts, lets milliseconds pass, or names a method. A boolean asserts whether a compaction is due. */
   function play(...steps) {
@@ -188,6 +204,7 @@ describe("under a limit of 6,400 bytes", () => {
       isNearLimit: true,
       mayBeNearLimit: true,
       crowdedGroupBytes: null,
+      isGroupShort: false,
     };
     const clock = new SimClock();
     const memory = gettersOf(facts, {
@@ -329,6 +346,14 @@ describe("under a limit of 6,400 bytes", () => {
         false,
         1,
         true,
+      ],
+      "a group that is about to run out does not wait": [
+        CROWDED,
+        { bytes: 400, isGroupShort: true },
+        compactTo(100),
+        true,
+        { bytes: 99 },
+        false,
       ],
       "a full group does not wait if half has grown back": [
         CROWDED,

@@ -50,6 +50,11 @@ export class HistoryInMemory {
     return this.#exceedsOwnLimit() || this.#crowdsGroup();
   }
 
+  /** Returns whether writes should wait for a compaction, because they could otherwise outrun it and fill the group. */
+  shouldDelay(): boolean {
+    return this.#parts.memory.isGroupShort() && this.#crowdsGroup();
+  }
+
   /** Other processes may fill the control group whatever this one does, so a short history never gives way to them. */
   #crowdsGroup(): boolean {
     const { account, memory, clock } = this.#parts;
@@ -57,6 +62,7 @@ export class HistoryInMemory {
     if (groupBytes === null) return false;
     const bytes = account.historyMemoryBytes();
     if (bytes < groupBytes * NOTABLE_FRACTION) return false;
+    if (memory.isGroupShort()) return true;
     // A compaction removes half of the history. The next one waits for its effect, unless half of that is back.
     return (
       bytes >= this.#startBytes * (3 / 4) || clock.monotonicMs() >= this.#compactedMs + RELEASE_MS

@@ -87,6 +87,7 @@ function start(given = {}, writes = []) {
     }),
     inMemory: gettersOf(facts, {
       isExceeded: () => facts.exceeds === "memory",
+      shouldDelay: () => facts.isGroupShort === true,
       noteRunning: mock(),
       noteFinished: mock(),
     }),
@@ -340,4 +341,20 @@ test("a waiting write has the disks measured at each check, and again after the 
     (each) => each.mock.calls.length,
   );
   expect(counts).toEqual([4, 4, 1]);
+});
+
+test.each([
+  [{ exceeds: "memory" }, "compact 70"],
+  [{ isCompacting: true }, "hurry"],
+])("with %j, a write waits for the control group for up to three seconds", (facts, action) => {
+  const { run } = start({ isGroupShort: true, ...facts }, [1]);
+  expect(run(2990)).toBe(action);
+  expect(run(20)).toContain("retry 1");
+});
+
+test.each([
+  { exceeds: "memory", ...NO_HISTORY },
+  { isCompacting: true, compactsWhenFull: false },
+])("with %j, a write does not wait for the control group", (facts) => {
+  expect(start({ isGroupShort: true, ...facts }, [1]).run(10)).toBe("retry 1");
 });

@@ -57,8 +57,8 @@ const CHECK_INTERVAL_MS = 10;
 const DISARM_FRACTION = 0.1;
 /** Size of a tombstone in the database, without its key. */
 const TOMBSTONE_BYTES = 36;
-/** Longest time that a write which fits the disk waits for a compaction instead of growing the file. */
-const DISK_DELAY_MS_MAX = 3000;
+/** Longest time that a write which fits waits for a compaction instead of growing the file or filling the group. */
+const DELAY_MS_MAX = 3000;
 /** Longest time that a rejection waits for other members to report the effect of the latest deletions. */
 const REPORT_WAIT_MS = 1000;
 
@@ -107,12 +107,13 @@ export class SpaceReclaimer {
   }
 
   /** Returns whether a write of this size should wait, because room may be made for it. */
-  canRelieve(limit: Limit | "stored values", bytes: number): boolean {
+  canRelieve(limit: Limit | "stored values" | "group", bytes: number): boolean {
     const { account, inMemory } = this.#parts;
     if (this.#isStopped) return false;
     // Optional data gives way even without --compact-when-full.
     if (limit === "disk") return true;
     if (!this.#compacts()) return false;
+    if (limit === "group") return true;
     if (limit === "quota") return bytes < account.limits.quotaBytes;
     // The guard measures again at each call, so the shortage that this write met may be over.
     return inMemory.isReliefExpected() || (limit === "memory" && !inMemory.isShort());
@@ -122,9 +123,14 @@ export class SpaceReclaimer {
   awaitsDisk(call: object, bytes: number): boolean {
     const { disks, waiting, onDisk } = this.#parts;
     if (!disks.fits(bytes)) return true;
-    return (
-      this.#compacts() && onDisk.shouldDelay(bytes) && waiting.waitedMs(call) < DISK_DELAY_MS_MAX
-    );
+    return this.#compacts() && onDisk.shouldDelay(bytes) && waiting.waitedMs(call) < DELAY_MS_MAX;
+  }
+
+  /** Returns whether a write waits while the history gives way to the control group, which never rejects it. */
+  awaitsGroup(call: object): boolean {
+    const { store, waiting, inMemory } = this.#parts;
+    if (!inMemory.shouldDelay() || waiting.waitedMs(call) >= DELAY_MS_MAX) return false;
+    return this.#compacts() && (store.isCompacting() || this.#exceededLimit() !== null);
   }
 
   /** Schedules a check. Called when a write begins to wait. */
@@ -198,7 +204,7 @@ export class SpaceReclaimer {
       if (isForeignAlarm) return errNoSpace;
       if (isBlocked || (compacts && !account.fitsQuota(releasedBytes + costBytes))) return "wait";
       // The account already counts the writes that were released before this one.
-      if (this.awaitsDisk(call, costBytes)) return "wait";
+      if (this.awaitsDisk(call, costBytes) || this.awaitsGroup(call)) return "wait";
       releasedBytes += costBytes;
       this.#keptFraction = 1 / 2;
       return "retry";

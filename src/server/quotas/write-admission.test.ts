@@ -5,6 +5,7 @@ import {
   errNoSpace,
   errPermissionDenied,
   errRequestTooManyRequests,
+  errStopped,
   errTimeout,
 } from "../../api/index.ts";
 import { utf8 } from "../../base/bytes.ts";
@@ -115,6 +116,7 @@ describe("a write of 100 bytes", () => {
       stored: 1e6,
       isActive: false,
       awaitsDisk: false,
+      awaitsGroup: false,
       isTight: false,
       isRepeat: false,
       isOn: true,
@@ -168,6 +170,7 @@ describe("a write of 100 bytes", () => {
     [{ isActive: true, compactsWhenFull: true }, "quota", errNoSpace, 0],
     [{ rewritten: 20, quota: 126 }, "quota", errRequestTooManyRequests, 0],
     [{ awaitsDisk: true }, "disk", errDiskFull, 0],
+    [{ awaitsGroup: true }, "group", errStopped, 0],
     [{ memory: 99 }, "memory", errMemoryFull, 0],
     [{ rewritten: 20, stored: 26 }, "stored values", errMemoryFull, 0],
   ])("with %j exceeds the %s, and reserves nothing", (facts, limit, error, alarms) => {

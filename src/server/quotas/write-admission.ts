@@ -7,6 +7,7 @@ import {
   EtcdError,
   errNoSpace,
   errRequestTooManyRequests,
+  errStopped,
   type PutRequest,
   ReceivedWrite,
   type TxnRequest,
@@ -30,7 +31,7 @@ export interface WriteAdmissionParts extends RewrittenState {
   readonly leases: RewrittenState["leases"] & LeaseKeys;
   readonly account: SpaceAccount;
   readonly alarm: SpaceAlarm;
-  readonly reclaimer: Pick<SpaceReclaimer, "awaitsDisk" | "canRelieve" | "wake">;
+  readonly reclaimer: Pick<SpaceReclaimer, "awaitsDisk" | "awaitsGroup" | "canRelieve" | "wake">;
   readonly disks: { isTight(): boolean };
   readonly recordExpiry: { noteRejection(): void };
   readonly waiting: WaitingWrites;
@@ -56,7 +57,7 @@ export interface KeyDemands {
 }
 
 interface Shortage {
-  readonly limit: "quota" | "disk" | "memory" | "stored values";
+  readonly limit: "quota" | "disk" | "memory" | "stored values" | "group";
   readonly error: EtcdError;
 }
 
@@ -64,6 +65,8 @@ const QUOTA_EXCEEDED: Shortage = { limit: "quota", error: errNoSpace };
 /** Pending rewrites have reserved the rest of the quota. They may still fail, so they are no reason for the alarm. */
 const QUOTA_RESERVED: Shortage = { limit: "quota", error: errRequestTooManyRequests };
 const DISK_FULL: Shortage = { limit: "disk", error: errDiskFull };
+/** The control group only delays a write, which therefore fails only if the member is stopping. */
+const GROUP_SHORT: Shortage = { limit: "group", error: errStopped };
 /** Writes of this size are counted even on a large disk, whose report of its free space may be wrong. */
 const LARGE_WRITE_BYTES = 16 * 1024;
 const PERMISSIONS_PER_CHECK = 32;
@@ -152,6 +155,7 @@ export class WriteAdmission {
     if (reclaimer.awaitsDisk(call, bytes)) return DISK_FULL;
     const error = memory.refuse(call, bytes - rewrittenBytes);
     if (error !== null) return { limit: "memory", error };
+    if (reclaimer.awaitsGroup(call)) return GROUP_SHORT;
     if (rewrittenBytes === 0) return null;
     const pendingBytes = account.pendingRewriteBytes;
     const storeError = memory.refuseStored(pendingBytes + rewrittenBytes);
