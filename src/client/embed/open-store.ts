@@ -10,6 +10,7 @@ import { StoreHistory } from "./store-history.ts";
 
 /** Address of a client that is closed before its first call. */
 const UNUSED_URL = "unix:///dev/null";
+const HISTORY_ATTEMPTS_MAX = 3;
 
 /** A running member that does not keep the program alive. */
 export interface StoreMember extends Pick<EmbeddedLink, "awaitsReturn"> {
@@ -95,12 +96,24 @@ export class OpenStore {
     };
     if (history === null) return kv;
     try {
-      await limits.wait(this.#history.apply(kv, history, this.#member?.others));
+      await limits.wait(this.#applyHistory(kv, history));
     } catch (error) {
       limits.throwIfAborted();
       this.#history.warnOfIgnored(history, (error as Error).message);
     }
     return kv;
+  }
+
+  /** The client's calls restart a member that has exited, but the other programs must then be asked on the new one. */
+  async #applyHistory(kv: Kv, history: string): Promise<void> {
+    for (let attempt = 1; ; attempt++) {
+      const member = this.#member;
+      try {
+        return await this.#history.apply(kv, history, member?.others);
+      } catch (error) {
+        if (member?.signal.aborted !== true || attempt === HISTORY_ATTEMPTS_MAX) throw error;
+      }
+    }
   }
 
   #countClient(history: string | null, change: 1 | -1): void {

@@ -21,12 +21,16 @@ export class OtherPrograms {
   wantedMs = 0;
   readonly #socket: Socket;
   #announcedMs: number;
+  #isClosed = false;
   #onLockResponse = (): void => {};
 
   constructor(socket: Socket, announcedMs: number) {
     this.#socket = socket;
     this.#announcedMs = announcedMs;
-    socket.on("close", () => this.#onLockResponse());
+    socket.on("close", () => {
+      this.#isClosed = true;
+      this.#onLockResponse();
+    });
   }
 
   /** Returns false if the member's line is about something else. */
@@ -47,10 +51,10 @@ export class OtherPrograms {
   async exclude(work: () => Promise<void>): Promise<void> {
     await new Promise<void>((resolve) => {
       this.#onLockResponse = resolve;
-      if (this.#socket.destroyed) resolve();
+      if (this.#isClosed) resolve();
       else this.#socket.write(`${CONTROL_LINES.lock}\n`);
     });
-    if (this.#socket.destroyed) throw new MemberError("the member has exited");
+    if (this.#isClosed) throw new MemberError("the member has exited");
     try {
       await work();
     } finally {

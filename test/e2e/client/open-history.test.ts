@@ -165,6 +165,13 @@ longTest("a longer history applies before the stored one compacts", async () => 
   expect(String(await kv.get("a", { at: revision }))).toBe("old");
 });
 
+longTest("a history applies although the member has just been killed", async () => {
+  const store = join(project, "killed");
+  await using _first = await open(store, { history: "1m", timeout: "1m" });
+  process.kill(membersOf(store)[0], "SIGKILL");
+  expect(await retentionAfter(store, { history: "1h", timeout: "1m" })).toBe("1h");
+});
+
 /** Writes to another key, and waits until the retention has removed everything before that. */
 async function outlastHistory(kv) {
   const { revision } = await kv.put("other", "");
