@@ -1,7 +1,7 @@
 /** Runs the supervisor with the operating system's clock, disk and network. */
 import { BunClock, BunDisk, openFilesMax } from "../io/bun/index.ts";
 import type { RootLogger } from "../io/bun/log/index.ts";
-import type { LogFields } from "../io/index.ts";
+import type { Disk, LogFields } from "../io/index.ts";
 import { StartProblem } from "../server/index.ts";
 import { initialPeerProblem } from "./cluster/initial-cluster.ts";
 import { withDiscoveredMembers } from "./cluster/prepare-cluster.ts";
@@ -85,7 +85,8 @@ async function createEnvironment(
 ): Promise<Environment> {
   const { log, sockets = [] } = host;
   const connectionsMax = clientConnectionsMax();
-  await checkStart(given, log, sockets);
+  const disk = new BunDisk({ observer: host.directory });
+  await checkStart(given, disk, log, sockets);
   const prepared = prepareTls(given, new BunClock(), log);
   if ("failure" in prepared) {
     throw new ListenerProblem("listener failed", { error: prepared.failure });
@@ -111,7 +112,7 @@ async function createEnvironment(
     surveys,
     createListeners: ({ edge }, { isServingClients, respondToSurvey }) => {
       // Only now is it certain that the files are no longer in etcd's format.
-      if (!config["in-memory"]) lockOutEtcd(edge.state.storage.snapshotDirectory, log);
+      if (!config["in-memory"]) lockOutEtcd(disk, edge.state.storage.snapshotDirectory, log);
       const tracing = openTracing(config, clock, log, host.traceAttributes);
       const edges = makeEdges({
         ...host,
@@ -150,6 +151,7 @@ function clientConnectionsMax(): number {
 
 async function checkStart(
   config: Config,
+  disk: Disk,
   log: RootLogger,
   sockets: readonly number[],
 ): Promise<void> {
@@ -158,7 +160,9 @@ async function checkStart(
   unlessProblem(await initialPeerProblem(config, retryingLookup(new BunClock(), log)));
   unlessProblem(await checkBinds(config, sockets.length));
   if (config["in-memory"]) return;
-  unlessProblem(prepareDataDirectory(config["data-dir"], log, config["initial-cluster-state"]));
+  unlessProblem(
+    prepareDataDirectory(disk, config["data-dir"], log, config["initial-cluster-state"]),
+  );
 }
 
 function unlessProblem<T>(result: T | ConfigProblem): T {

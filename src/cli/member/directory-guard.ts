@@ -75,6 +75,8 @@ export class DirectoryGuard implements WriteObserver {
   }
 
   beforeWrite(path: string): void {
+    // The first write creates the owner's record if it is missing.
+    this.#exitIfRemovedDuringRestart();
     this.#observer?.beforeWrite(path);
     this.owner.beforeWrite();
   }

@@ -7,7 +7,7 @@
  * The file of the second lock also passes `WantedHistories` on to the next member.
  */
 import { once } from "node:events";
-import { existsSync, promises, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { existsSync, promises, readFileSync, rmSync } from "node:fs";
 import { createServer } from "node:net";
 import { join } from "node:path";
 import { utf8 } from "../../base/bytes.ts";
@@ -16,7 +16,7 @@ import { memberPaths } from "../../base/member-paths.ts";
 import { BunClock, BunDisk, type OwnerRecord } from "../../io/bun/index.ts";
 import type { RootLogger } from "../../io/bun/log/index.ts";
 import { DiskError, type DiskFile, poll } from "../../io/index.ts";
-import type { RunningMember } from "../../member/index.ts";
+import { type RunningMember, writeTextFile } from "../../member/index.ts";
 import type { Config } from "../../member/settings/index.ts";
 import { logLockPath } from "../../wal/index.ts";
 import { AttachedPrograms } from "./attached-programs.ts";
@@ -77,7 +77,7 @@ export class SharedHost {
       log.fatal("the data directory was removed or replaced while it was open", { directory });
       process.exit(EXIT_FAILED);
     };
-    writeFileSync(join(directory, ENDPOINT_FILE), `${url}\n`);
+    writeTextFile(this.#running!.member.options.disk, join(directory, ENDPOINT_FILE), `${url}\n`);
     delaySignals(
       () => this.#stop(),
       () => {

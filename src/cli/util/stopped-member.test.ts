@@ -135,7 +135,12 @@ test.each(READERS.filter((line) => line.includes(".out")))(
       });
       await run(line, paths).catch(() => {});
     }
-    const problem = prepareDataDirectory(`${paths.dataDirectory}.out`, silentLogger, "new");
+    const problem = prepareDataDirectory(
+      new BunDisk(),
+      `${paths.dataDirectory}.out`,
+      silentLogger,
+      "new",
+    );
     expect(problem.message).toContain("was interrupted");
     expect(await run(line, paths)).toContain("was interrupted");
   },

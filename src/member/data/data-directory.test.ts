@@ -2,6 +2,7 @@ import { afterAll, expect, test } from "bun:test";
 import { mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
+import { BunDisk } from "../../io/bun/index.ts";
 import { silentLogger } from "../../io/index.ts";
 import { prepareDataDirectory } from "./data-directory.ts";
 
@@ -19,7 +20,7 @@ function directoryOf(...files: string[]): string {
 }
 
 test.skipIf(process.platform === "win32")("a path below a file is refused in etcd's words", () => {
-  expect(prepareDataDirectory("/dev/null/x", silentLogger, "new")?.message).toBe(
+  expect(prepareDataDirectory(new BunDisk(), "/dev/null/x", silentLogger, "new")?.message).toBe(
     "cannot access data directory: mkdir /dev/null/x: not a directory",
   );
 });
@@ -31,21 +32,26 @@ test.each([
 ])("data that were copied to %s are no reason to start empty", (file, why) => {
   const directory = directoryOf(file);
   const before = readdirSync(directory);
-  const message = prepareDataDirectory(directory, silentLogger, "new")?.message;
+  const message = prepareDataDirectory(new BunDisk(), directory, silentLogger, "new")?.message;
   expect(message?.replaceAll(directory, "DIRECTORY")).toContain(`DIRECTORY ${why}`);
   expect(readdirSync(directory)).toEqual(before);
 });
 
 test("no member starts on the directory of a restore that was killed", () => {
-  const problem = prepareDataDirectory(directoryOf("restore.unfinished"), silentLogger, "new");
+  const problem = prepareDataDirectory(
+    new BunDisk(),
+    directoryOf("restore.unfinished"),
+    silentLogger,
+    "new",
+  );
   expect(problem?.message).toContain("is running or was interrupted");
 });
 
 test("the directory named member is no data directory", () => {
   const directory = directoryOf("member/snap/db");
-  expect(prepareDataDirectory(join(directory, "member"), silentLogger, "new")?.message).toBe(
-    `${directory}/member is inside the data directory ${directory}; use ${directory} instead`,
-  );
+  expect(
+    prepareDataDirectory(new BunDisk(), join(directory, "member"), silentLogger, "new")?.message,
+  ).toBe(`${directory}/member is inside the data directory ${directory}; use ${directory} instead`);
 });
 
 test.each([
@@ -56,10 +62,12 @@ test.each([
   [["restored-copy/member/snap/db"]],
   [["lost+found/x"]],
 ])("a directory with %j is taken", (files) => {
-  expect(prepareDataDirectory(directoryOf(...files), silentLogger, "new")).toBeNull();
+  expect(
+    prepareDataDirectory(new BunDisk(), directoryOf(...files), silentLogger, "new"),
+  ).toBeNull();
 });
 
 test("a member that joins again may have its old data beside", () => {
   const directory = directoryOf("old/member/snap/db");
-  expect(prepareDataDirectory(directory, silentLogger, "existing")).toBeNull();
+  expect(prepareDataDirectory(new BunDisk(), directory, silentLogger, "existing")).toBeNull();
 });

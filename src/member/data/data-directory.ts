@@ -12,8 +12,7 @@ import {
   memberPaths,
   UNFINISHED_RESTORE,
 } from "../../base/member-paths.ts";
-import { BunDisk } from "../../io/bun/index.ts";
-import { DiskError, isNoSpace, type Logger } from "../../io/index.ts";
+import { type Disk, DiskError, isNoSpace, type Logger } from "../../io/index.ts";
 import { ConfigProblem } from "../settings/config-problem.ts";
 import { misplacedMember } from "./misplaced-member.ts";
 import { finishMemberMove } from "./move-member.ts";
@@ -31,6 +30,7 @@ const EXPECTED = new Set([
 ]);
 
 export function prepareDataDirectory(
+  disk: Disk,
   path: string,
   log: Logger,
   clusterState: string,
@@ -39,10 +39,10 @@ export function prepareDataDirectory(
   log.info("Initialize and start etcd server", { "data-dir": path, "dir-type": kind });
   try {
     const before = statSync(path, { throwIfNoEntry: false });
-    if (before === undefined) new BunDisk().makeDirectory(path);
+    if (before === undefined) disk.makeDirectory(path);
     else {
-      if (before.isDirectory()) finishMemberMove(new BunDisk(), path);
-      if (before.isDirectory() && new BunDisk().isDirectory(join(path, INCOMPLETE_COPY))) {
+      if (before.isDirectory()) finishMemberMove(disk, path);
+      if (before.isDirectory() && disk.isDirectory(join(path, INCOMPLETE_COPY))) {
         return new ConfigProblem("start", incompleteCopyMessage(path));
       }
       const hasDatabase = existsSync(memberPaths(path, "").databasePath);
@@ -59,7 +59,7 @@ export function prepareDataDirectory(
   }
   const probe = join(path, ".touch");
   try {
-    new BunDisk().open(probe, { create: true }).close();
+    disk.open(probe, { create: true }).close();
     rmSync(probe);
   } catch (error) {
     // A member may be able to start without creating a file.
@@ -107,9 +107,9 @@ function modeText(mode: number): string {
  * Makes etcd exit before it opens this member's files. It would otherwise open the database and rename all snapshot
  * files before it rejects the log. etcd first tests the directory by writing `.touch`, which fails on a directory.
  */
-export function lockOutEtcd(snapshotDirectory: string, log: Logger): void {
+export function lockOutEtcd(disk: Disk, snapshotDirectory: string, log: Logger): void {
   try {
-    new BunDisk().makeDirectory(join(snapshotDirectory, ".touch"));
+    disk.makeDirectory(join(snapshotDirectory, ".touch"));
   } catch (error) {
     if (!(error instanceof DiskError)) throw error;
     // A member must still start on a full disk.

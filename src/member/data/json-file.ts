@@ -1,4 +1,4 @@
-/** Reads and atomically replaces the small JSON files beside a member's data. */
+/** Reads and atomically replaces the small files beside a member's data. */
 import type * as z from "zod/mini";
 import { utf8, utf8Text } from "../../base/bytes.ts";
 import { jsonText } from "../../base/json-ids.ts";
@@ -28,7 +28,7 @@ export function writeJsonFile(disk: Disk, directory: string, name: string, value
   const path = `${directory}/${name}`;
   const file = disk.open(`${path}.next`, { create: true });
   try {
-    writeJson(file, value);
+    writeText(file, jsonText(value));
     file.syncNow();
   } finally {
     file.close();
@@ -48,7 +48,7 @@ export async function writeJsonFileInBackground(
   const path = `${directory}/${name}`;
   const file = disk.open(`${path}.next`, { create: true });
   try {
-    writeJson(file, value);
+    writeText(file, jsonText(value));
     await synced((done) => file.sync(done));
   } finally {
     file.close();
@@ -59,8 +59,18 @@ export async function writeJsonFileInBackground(
   checkActive();
 }
 
-function writeJson(file: DiskFile, value: object): void {
-  const bytes = utf8(jsonText(value));
+/** Writes a file whose loss in a power failure is harmless, so it is not synced. */
+export function writeTextFile(disk: Disk, path: string, text: string): void {
+  const file = disk.open(path, { create: true });
+  try {
+    writeText(file, text);
+  } finally {
+    file.close();
+  }
+}
+
+function writeText(file: DiskFile, text: string): void {
+  const bytes = utf8(text);
   file.truncate(bytes.length);
   file.writeAt(bytes, 0, bytes.length, 0);
 }

@@ -3,6 +3,7 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { parseRuns, RUNS_FILE } from "../../base/member-runs.ts";
+import { BunDisk } from "../../io/bun/index.ts";
 import { recordRun } from "./record-run.ts";
 
 test("a process records one run, with the revision after the replay of the log", async () => {
@@ -18,7 +19,7 @@ test("a process records one run, with the revision after the replay of the log",
     node: { term: () => 3 },
     state,
     parts: { reads: { wait } },
-    options: { dataDirectory },
+    options: { dataDirectory, disk: new BunDisk() },
   };
   await recordRun(member);
   await recordRun(member);

@@ -1,7 +1,8 @@
-import { existsSync, readFileSync, renameSync, writeFileSync } from "node:fs";
+import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { formatRuns, parseRuns, RUNS_FILE } from "../../base/member-runs.ts";
 import type { Member } from "../../server/index.ts";
+import { writeTextFile } from "./json-file.ts";
 
 /** A member that restarts within its process keeps its programs, and so continues its run. */
 let runId: string | null = null;
@@ -16,8 +17,8 @@ export async function recordRun({ node, state, parts, options }: Member): Promis
     const runs = parseRuns(existsSync(path) ? readFileSync(path, "latin1") : "");
     if (runs.at(-1)?.id === runId) return;
     runs.push({ id: runId, term: node.term(), revision: state.store.revision() });
-    writeFileSync(`${path}.next`, formatRuns(runs), { mode: 0o600 });
-    renameSync(`${path}.next`, path);
+    writeTextFile(options.disk, `${path}.next`, formatRuns(runs));
+    options.disk.rename(`${path}.next`, path);
   } catch (error) {
     // A store on a full disk must still open. Its programs take this run for a part of the previous one.
     options.logger.info("failed to record the start of this member", { error: String(error) });

@@ -1,0 +1,53 @@
+import { afterEach, expect, spyOn, test } from "bun:test";
+import { mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { RESTART_VARIABLE } from "../../base/embedding.ts";
+import { memberPaths } from "../../base/member-paths.ts";
+import { BunDisk } from "../../io/bun/index.ts";
+import { silentLogger } from "../../io/index.ts";
+import { lockOutEtcd, prepareDataDirectory } from "../../member/data/data-directory.ts";
+import { DirectoryGuard } from "./directory-guard.ts";
+
+const cleanups = [];
+afterEach(() => {
+  for (const cleanup of cleanups.splice(0)) cleanup();
+});
+
+test.each([
+  [
+    "the data directory",
+    (disk, paths) => prepareDataDirectory(disk, paths.dataDirectory, silentLogger, "new"),
+  ],
+  [
+    "the guard against etcd",
+    (disk, paths) => lockOutEtcd(disk, paths.snapshotDirectory, silentLogger),
+  ],
+  ["the owner's record", (_disk, paths, guard) => guard.beforeWrite(paths.databasePath)],
+])("a restart does not create %s in a store that is being removed", (_, create) => {
+  const directory = mkdtempSync(`${tmpdir()}/cairn-guard-`);
+  const paths = memberPaths(directory, "");
+  for (const path of [paths.snapshotDirectory, paths.walDirectory])
+    mkdirSync(path, { recursive: true });
+  writeFileSync(paths.databasePath, "");
+  const exit = spyOn(process, "exit").mockImplementation(() => {
+    throw new Error("exited");
+  });
+  cleanups.push(
+    () => exit.mockRestore(),
+    () => delete process.env[RESTART_VARIABLE],
+    () => rmSync(directory, { recursive: true }),
+  );
+  process.env[RESTART_VARIABLE] = "1";
+  const guard = new DirectoryGuard({ "data-dir": directory, "wal-dir": "" }, silentLogger);
+  expect(guard.tryAcquire()).toBe(true);
+
+  for (const path of [paths.snapshotDirectory, paths.walDirectory])
+    rmSync(path, { recursive: true });
+  try {
+    create(new BunDisk({ observer: guard }), paths, guard);
+  } catch (error) {
+    expect(error.message).toContain("exited");
+  }
+  expect(exit).toHaveBeenCalledWith(0);
+  expect(readdirSync(directory, { recursive: true })).toEqual(["member"]);
+});
