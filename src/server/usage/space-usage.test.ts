@@ -29,3 +29,23 @@ test("a slow sample does not push out those of the last hour", () => {
   finish();
   expect(usage.followedSeconds).toBe(650);
 });
+
+test("a recent sample is reused only while the keys take about the same space", () => {
+  const tasks = [];
+  let bytes = 0;
+  const usage = new SpaceUsage({
+    clock: new SimClock(),
+    background: { add: (task) => tasks.push(task) },
+    store: {
+      beginSpaceSample: () => ({ step: () => true, result: () => [{ prefix: "/", bytes }] }),
+      whenSettled: (callback) => callback(),
+    },
+    keyBytes: () => bytes,
+  });
+  const sampled = [];
+  for (bytes of [0, 1000, 1100, 1200, 500]) {
+    usage.read(([largest]) => sampled.push(largest.bytes));
+    while (tasks.length > 0) tasks.shift()();
+  }
+  expect(sampled).toEqual([0, 1000, 1000, 1200, 500]);
+});

@@ -17,6 +17,8 @@ export interface SpaceUsageParts {
 }
 
 const KEPT_MS = 10_000;
+/** A sample is not kept if the keys have since grown or shrunk by more than this fraction. */
+const KEPT_CHANGE_PART_MAX = 0.1;
 const FOLLOW_MS = 600_000;
 const FOLLOWED_MAX = 6;
 /** Smaller changes may come from the samples alone. */
@@ -32,6 +34,8 @@ export class SpaceUsage {
   readonly #parts: SpaceUsageParts;
   #prefixes: readonly PrefixSpace[] = [];
   #takenMs = Number.NEGATIVE_INFINITY;
+  /** Space of the keys when the sample began. */
+  #sampledBytes = 0;
   /** Callers that wait for the sample being taken. */
   readonly #waiting: ((prefixes: readonly PrefixSpace[]) => void)[] = [];
   /** Sizes of the last hour, the oldest first. */
@@ -81,8 +85,10 @@ export class SpaceUsage {
 
   /** Calls `done` with the prefixes, the largest first. */
   read(done: (prefixes: readonly PrefixSpace[]) => void): void {
-    const { store, background, clock } = this.#parts;
-    if (clock.monotonicMs() - this.#takenMs < KEPT_MS) {
+    const { store, background, clock, keyBytes } = this.#parts;
+    const bytes = keyBytes();
+    const hasChanged = Math.abs(bytes - this.#sampledBytes) > bytes * KEPT_CHANGE_PART_MAX;
+    if (!hasChanged && clock.monotonicMs() - this.#takenMs < KEPT_MS) {
       done(this.#prefixes);
       return;
     }
@@ -93,6 +99,7 @@ export class SpaceUsage {
       if (!sample.step()) return true;
       this.#prefixes = sample.result();
       this.#takenMs = clock.monotonicMs();
+      this.#sampledBytes = bytes;
       return false;
     };
     const finish = (): boolean => {
