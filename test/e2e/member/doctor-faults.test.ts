@@ -95,6 +95,23 @@ class Scene {
     }
   }
 
+  /** Kills a member, and writes until it needs a snapshot. It is then the `follower`. The cluster needs SHORT_LOG. */
+  async leaveBehind(member, count, bytes) {
+    const { cluster } = this;
+    // A member that has stored nothing yet would serve no /cluster while it waits.
+    await cluster.settle();
+    await member.kill();
+    const leader = await cluster.waitForLeader();
+    const successor = cluster.othersOf(leader).find((each) => each !== member);
+    for (let key = 0; key < count; key++) await this.put(`/data/${key}`, bytes, leader);
+    await cluster.settle();
+    // A leader keeps its log for a member that has responded lately, but a follower does not.
+    const { memberId } = await this.page("/status", successor);
+    await new Operator(cluster, leader).do(`cairn ctl move-leader ${memberId}`);
+    [this.leader, this.follower, this.other] = [successor, member, leader];
+    this.operator = new Operator(cluster, successor);
+  }
+
   async enableAuthentication() {
     await this.operator.do("cairn ctl user add root:secret; cairn ctl auth enable");
     this.operator.environment.ETCDCTL_USER = "root:secret";
@@ -159,6 +176,7 @@ class Scene {
 }
 
 const smallDisk = (member, scene) => scene.mount(member.dataDirectory, "size=40m");
+const SHORT_LOG = ["--snapshot-count=10", "--snapshot-catchup-entries=5"];
 const ONE_MORE_FAILURE = /one more failure/;
 /** The peers of an isolated member cannot tell that it runs. */
 const LIKE_A_CRASH = /^FOLLOWER does not respond/;
@@ -321,12 +339,10 @@ const FAULTS = {
   },
   "a follower receives a snapshot over a slow link": {
     proxied: true,
-    flags: () => ["--snapshot-count=10", "--snapshot-catchup-entries=5"],
+    flags: () => SHORT_LOG,
     async inject(scene) {
+      await scene.leaveBehind(scene.follower, 100, 100_000);
       const { leader, follower, links } = scene;
-      await follower.kill();
-      for (let count = 0; count < 100; count++) await scene.put(`/data/${count}`, 100_000);
-      await scene.cluster.settle();
       links.set(leader.name, follower.name, { bytesPerSecond: 60_000 });
       follower.spawn(scene.flagsOf(follower));
     },
@@ -393,13 +409,11 @@ const FAULTS = {
     remedy: /^Enlarge the disk, or remove other files/,
   },
   "a member has no room for a snapshot": {
-    flags: (member, scene) => (member.name === "m3" ? smallDisk(member, scene) : []),
+    flags: (member, scene) => (member.name === "m3" ? smallDisk(member, scene) : SHORT_LOG),
     async inject(scene) {
-      const [first, , third] = scene.cluster.members;
-      await third.kill();
+      const third = scene.cluster.member("m3");
+      await scene.leaveBehind(third, 30, 200_000);
       scene.fillDisk(third.dataDirectory);
-      [scene.leader, scene.operator] = [first, new Operator(scene.cluster, first)];
-      for (let count = 0; count < 30; count++) await scene.put(`/data/${count}`, 200_000);
       scene.cluster.restart(third);
     },
     cause: /^The disk of m3 is almost full/,
