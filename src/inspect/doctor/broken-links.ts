@@ -48,7 +48,7 @@ export function brokenLinkFindings(links: readonly BrokenLink[]): Finding[] {
       "Read the end of its log, and check whether a probe or a lack of memory ends it.";
     return [{ severity, what: `${restarts} ${what}`, remedy }];
   }
-  const suspects = links.some(({ link }) => link.failure.includes("does not respond"))
+  const suspects = links.some(hasFallenSilent)
     ? "If connections open and then fall silent, large packets may be dropped, so compare the MTU along the path."
     : "A firewall or a proxy may be resetting connections.";
   return [{ severity, what, remedy: `Check the network ${placeOf(links)}. ${suspects}` }];
@@ -63,7 +63,14 @@ export function placeOf(links: readonly Pick<BrokenLink, "from" | "to">[]): stri
   return common.length === 1 ? `of ${nameOf(common[0]!)}` : "between these members";
 }
 
-function hasRestarted({ from, to }: BrokenLink): boolean {
+function hasFallenSilent({ link }: BrokenLink): boolean {
+  return link.failure.includes("does not respond");
+}
+
+/** A process that ends closes its connections. Its uptime alone proves little, because reports can be late. */
+function hasRestarted(broken: BrokenLink): boolean {
+  if (hasFallenSilent(broken)) return false;
+  const { from, to } = broken;
   const limit = Math.min(BREAKS_SECONDS, (from.report?.uptimeSeconds ?? 0) - START_SPREAD_SECONDS);
   return (to.report?.uptimeSeconds ?? Infinity) < limit;
 }

@@ -119,6 +119,7 @@ const linked = (id, link, rest = {}) =>
       ...rest,
     },
   });
+const LOSS = { segments: { sent: 200, retransmitted: 60 } };
 const WRONG_SECRET = "it has a different join secret";
 
 /** The problem, and for each expected finding its check, description and remedy. */
@@ -169,6 +170,43 @@ const TROUBLES: [string, Partial<ClusterFacts>, [check: string, what: RegExp, re
       },
       [["network", /network of m3 loses packets.* 40 of 200 from m1 to m3/, /ip -s link/]],
     ],
+    [
+      "packet loss breaks connections to a member whose report came early",
+      {
+        members: [
+          linked(1, { ...LOSS, failures: 2, failure: "the member does not respond" }),
+          member(2),
+          linked(3, {}, { uptimeSeconds: 26, isCutOff: true }),
+        ],
+      },
+      [
+        ["network", /loses packets/, /ip -s link/],
+        ["peers", /^Within the last minute/, /MTU/],
+      ],
+    ],
+    [
+      "packet loss leaves a member without a leader",
+      { members: [linked(1, LOSS, { leader: 0n }), linked(2, LOSS), member(3)] },
+      [
+        ["network", /network of m3 loses packets/, /ip -s link/],
+        ["leader", /m1 has no leader/, /./],
+      ],
+    ],
+    [
+      "packet loss delays the round trips of one link",
+      {
+        members: [
+          linked(1, { ...LOSS, queuedRoundTripMs: 5000, fastestRoundTripMs: 1 }),
+          linked(2, LOSS),
+          member(3),
+        ],
+      },
+      [
+        ["network", /network of m3 loses packets/, /ip -s link/],
+        ["network", /from m1 to m3 is saturated or loses packets/, /./],
+      ],
+    ],
+    ["the version of a member could not be read", report({ version: undefined }), []],
     [
       "a busy link and an idle one retransmit a few segments",
       {
@@ -231,7 +269,7 @@ const TROUBLES: [string, Partial<ClusterFacts>, [check: string, what: RegExp, re
           linked(at + 1, {}, { clockAheadMs }),
         ),
       },
-      [["clocks", /m1 is 600 s behind that of m2, and either may be wrong/, /set-ntp/]],
+      [["clocks", /m2 is 600 s ahead of that of m1, and either may be wrong/, /set-ntp/]],
     ],
     [
       "the doctor's own clock is wrong",

@@ -69,7 +69,7 @@ const archive = z.object({
 
 export const ownReport = z.object({
   /** Differs between any two releases. */
-  version: z.string(),
+  version: fact(z.string()),
   /** 0n while the member knows no leader. */
   leader: JSON_ID,
   /** Whether it knows a leader but cannot use it, for example because only its outgoing connections fail. */

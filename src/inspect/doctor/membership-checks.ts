@@ -198,10 +198,11 @@ export const versions: ClusterCheck = {
   name: "versions",
   question: "Do all members run the same version?",
   look: (facts) => {
-    const found = new Set(reporting(facts).map(({ report }) => report.version));
+    const known = reporting(facts).filter(({ report }) => report.version !== undefined);
+    const found = new Set(known.map(({ report }) => report.version!));
     if (found.size < 2) return [];
     const newest = [...found].sort(Intl.Collator("en", { numeric: true }).compare).at(-1)!;
-    const old = reporting(facts).filter(({ report }) => report.version !== newest);
+    const old = known.filter(({ report }) => report.version !== newest);
     const what = `The members run versions ${[...found].join(" and ")}.`;
     return [
       {

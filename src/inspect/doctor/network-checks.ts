@@ -1,5 +1,5 @@
 /** Checks the speed of the links between the members, in each direction. */
-import { placeOf } from "./broken-links.ts";
+import { brokenLinksOf, placeOf } from "./broken-links.ts";
 import type { ClusterFacts, MemberFacts } from "./cluster-facts.ts";
 import { electionMsOf, isImpaired } from "./connectivity.ts";
 import type { Finding } from "./finding.ts";
@@ -14,7 +14,7 @@ const ROUND_TRIPS_PER_ELECTION_MIN = 5;
 const LOSS_FRACTION_MIN = 0.04;
 const LOST_SEGMENTS_MIN = 10;
 
-interface CongestedLink {
+interface Link {
   readonly from: MemberFacts;
   readonly to: MemberFacts;
   readonly link: LinkReport;
@@ -48,7 +48,7 @@ export function isCongested(link: LinkReport, from: MemberReport, to: MemberRepo
   );
 }
 
-function congestedLinks(facts: ClusterFacts): CongestedLink[] {
+function congestedLinks(facts: ClusterFacts): Link[] {
   return reporting(facts).flatMap((from) =>
     (from.report.links ?? []).flatMap((link) => {
       const to = facts.members.find(({ id }) => id === link.memberId);
@@ -59,6 +59,8 @@ function congestedLinks(facts: ClusterFacts): CongestedLink[] {
 }
 
 function congestionFindings(facts: ClusterFacts): Finding[] {
+  // A saturated link loses packets too, but only between its own two ends.
+  const ends = new Set(lossyLinks(facts).flatMap(({ from, to }) => [from.id, to.id]));
   return congestedLinks(facts).map(({ from, to, link }) => ({
     severity: isImpaired(to, facts) || isImpaired(from, facts) ? "fault" : "risk",
     what:
@@ -67,6 +69,7 @@ function congestionFindings(facts: ClusterFacts): Finding[] {
     remedy:
       "Check the bandwidth, the packet loss and the MTU between the two machines. " +
       "To find the clients that write the most, run: cairn ctl top --once",
+    isSymptom: ends.size > 2,
   }));
 }
 
@@ -75,13 +78,17 @@ export function isLossy({ segments }: LinkReport): boolean {
   return segments.retransmitted >= Math.max(LOST_SEGMENTS_MIN, LOSS_FRACTION_MIN * segments.sent);
 }
 
-function lossFindings(facts: ClusterFacts): Finding[] {
-  const lossy = reporting(facts).flatMap((from) =>
+export function lossyLinks(facts: ClusterFacts): Link[] {
+  return reporting(facts).flatMap((from) =>
     (from.report.links ?? []).filter(isLossy).flatMap((link) => {
       const to = facts.members.find(({ id }) => id === link.memberId);
       return to === undefined ? [] : [{ from, to, link }];
     }),
   );
+}
+
+function lossFindings(facts: ClusterFacts): Finding[] {
+  const lossy = lossyLinks(facts);
   if (lossy.length === 0) return [];
   const counts = lossy.map(
     ({ from, to, link: { segments } }) =>
@@ -89,8 +96,11 @@ function lossFindings(facts: ClusterFacts): Finding[] {
   );
   const what = `The network ${placeOf(lossy)} loses packets. TCP has recently retransmitted ${counts.join(", ")}.`;
   const remedy =
-    "Check its interfaces for errors and drops (ip -s link), and its bandwidth limits.";
-  return [{ severity: "risk", what, remedy }];
+    "Check its interfaces for errors and drops (ip -s link), its bandwidth limits and its MTU.";
+  const isHarmful =
+    lossy.some(({ from, to }) => isImpaired(from, facts) || isImpaired(to, facts)) ||
+    brokenLinksOf(facts).some((broken) => broken.isHarmful);
+  return [{ severity: isHarmful ? "fault" : "risk", what, remedy }];
 }
 
 function distanceFindings(facts: ClusterFacts): Finding[] {

@@ -7,7 +7,7 @@ import type { ClusterFacts, MemberFacts } from "./cluster-facts.ts";
 import { hasJustStarted, isRunning } from "./connectivity.ts";
 import type { Finding } from "./finding.ts";
 import { type ClusterCheck, nameOf, namesOf, reporting } from "./member-check.ts";
-import { isCongested, isLossy } from "./network-checks.ts";
+import { isCongested, isLossy, lossyLinks } from "./network-checks.ts";
 import { isShortOfCpu } from "./process-checks.ts";
 import { emptyMemberFinding } from "./self-managed-checks.ts";
 
@@ -74,9 +74,10 @@ export const peers: ClusterCheck = {
       ({ from, to }) =>
         !hasCopy && !failures.some((each) => each.from.id === from.id && each.to.id === to.id),
     );
+    const hasLoss = lossyLinks(facts).length > 0;
     return [
       ...byTarget(failures).map(findingOf),
-      ...brokenLinkFindings(broken),
+      ...brokenLinkFindings(broken).map((finding) => ({ ...finding, isSymptom: hasLoss })),
       ...byTarget(probeFailuresOf(facts)).map(probeFindingOf),
     ];
   },

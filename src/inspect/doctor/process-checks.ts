@@ -65,8 +65,10 @@ function clockDifferences(facts: ClusterFacts): string[] {
   const all = reporting(facts)
     .flatMap(({ report: { clockAheadMs: ms }, name }) => (ms === undefined ? [] : [{ name, ms }]))
     .sort((a, b) => a.ms - b.ms);
-  const median = all[all.length >> 1];
-  if (median === undefined) return [];
+  if (all.length === 0) return [];
+  // An even number has two medians, and the collector's clock decides between them.
+  const [low, high] = [all[(all.length - 1) >> 1]!, all[all.length >> 1]!];
+  const median = Math.abs(low.ms) < Math.abs(high.ms) ? low : high;
   const offset = (ms: number): string =>
     `${Math.round(Math.abs(ms) / 1000)} s ${ms > 0 ? "ahead of" : "behind"}`;
   const outliers = all.filter(({ ms }) => Math.abs(ms - median.ms) >= CLOCK_MS);
@@ -102,7 +104,10 @@ export const files: ClusterCheck = each(
       `${name} has ${openFiles} of ${openFilesMax} file descriptors in use, and rejects ` +
       `clients beyond ${openFilesMax - RESERVED_DESCRIPTORS} connections.`;
     const severity = lacksDescriptors(report) ? "fault" : "risk";
-    return { severity, what, remedy: "Raise LimitNOFILE in its systemd unit, or `ulimit -n`." };
+    const remedy =
+      "Look for a client that leaks connections (ss -tn on its machine). " +
+      "Otherwise, raise LimitNOFILE in its systemd unit, or `ulimit -n`.";
+    return { severity, what, remedy };
   },
 );
 

@@ -63,7 +63,7 @@ export async function relayedReports(
   )) {
     const report = ownReport.safeParse(value).data;
     if (report === undefined) continue;
-    const version = releaseText(ETCD_VERSION, report.version);
+    const version = report.version && releaseText(ETCD_VERSION, report.version);
     relayed.set(id, { ...report, version, clockAheadMs: UNKNOWN });
   }
   return relayed;
@@ -167,7 +167,11 @@ function releaseText(apiVersion: string, release: string): string {
 }
 
 /** Adds the release of cairn, because several releases implement the same version of etcd's API. */
-export function versionOf(apiVersion: string, { text }: Pick<MemberPage, "text">): string {
+export function versionOf(
+  apiVersion: string,
+  { status, text }: Pick<MemberPage, "status" | "text">,
+): Fact<string> {
+  if (status !== 200 && apiVersion === ETCD_VERSION) return UNKNOWN;
   const release = /"cairn":"([\w.+-]+)"/.exec(text)?.[1];
   return release === undefined ? apiVersion : releaseText(apiVersion, release);
 }

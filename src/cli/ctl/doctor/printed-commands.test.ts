@@ -22,7 +22,7 @@ const PROGRAMS = {
   util: utilityProgram,
 };
 const READ_ONLY =
-  `archive list,archive test-restore,archive verify,bench disk,cert show,ctl cluster status,ctl doctor,
+  `archive list,archive test-restore,archive verify,bench disk,cert show,ctl cluster status,ctl doctor,ctl endpoint status,
 ctl endpoint hashkv,ctl get,ctl lease list,ctl member list,ctl migrate status,ctl snapshot save,ctl top`.split(
     /,\s*/,
   );
