@@ -93,3 +93,12 @@ test("reset breaks connections, a delay delays", async () => {
   links.setBoth("a", "b", { cut: "reset" });
   await until(() => state.closedA && state.closedB);
 });
+
+test("a slow link delivers the start of a large write long before its end", async () => {
+  const links = new Links();
+  links.set("a", "b", { bytesPerSecond: 3000 });
+  const { caller, got } = await pair(links);
+  caller.write("x".repeat(30_000));
+  await until(() => got.b.length > 0);
+  expect(got.b.length).toBeLessThan(30_000);
+});

@@ -5,6 +5,7 @@ import { createServer, connect as dial, type Server, type Socket } from "node:ne
 import type { Links } from "./links.ts";
 
 const queuedBytesMax = 1 << 20;
+const PACKET_BYTES = 1448;
 
 export interface LinkProxyOptions {
   readonly member: string;
@@ -200,12 +201,21 @@ class Pipe {
   #push(chunk: Buffer | null): void {
     const { delayMs, bytesPerSecond, isGarbled } = this.#link();
     if (isGarbled && chunk !== null) chunk[Math.floor(Math.random() * chunk.length)]! ^= 0x55;
-    const bytes = chunk?.length ?? 0;
-    const sendingMs = bytesPerSecond > 0 ? (bytes * 1000) / bytesPerSecond : 0;
-    const dueMs = Math.max(performance.now() + delayMs, this.#lastDueMs) + sendingMs;
-    this.#lastDueMs = dueMs;
-    this.#pieces.push({ chunk, dueMs });
-    this.#queuedBytes += bytes;
+    if (chunk === null || bytesPerSecond === 0) {
+      this.#enqueue(chunk, delayMs, 0);
+    } else {
+      // One read can return half a megabyte. Delivered at once, it would make a slow link a silent one.
+      for (let start = 0; start < chunk.length; start += PACKET_BYTES) {
+        const packet = chunk.subarray(start, start + PACKET_BYTES);
+        this.#enqueue(packet, delayMs, (packet.length * 1000) / bytesPerSecond);
+      }
+    }
     this.pump();
+  }
+
+  #enqueue(chunk: Buffer | null, delayMs: number, sendingMs: number): void {
+    this.#lastDueMs = Math.max(performance.now() + delayMs, this.#lastDueMs) + sendingMs;
+    this.#pieces.push({ chunk, dueMs: this.#lastDueMs });
+    this.#queuedBytes += chunk?.length ?? 0;
   }
 }
