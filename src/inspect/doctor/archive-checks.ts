@@ -53,6 +53,7 @@ const archiveOfEach = each(
         severity: "fault",
         what,
         remedy: `Search the log of ${name} for "failed to archive".`,
+        isSymptom: true,
       };
     }
     if (testFailure !== null) return testFailure;
