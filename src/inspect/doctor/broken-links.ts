@@ -16,7 +16,7 @@ interface BrokenLink {
   readonly from: MemberFacts;
   readonly to: MemberFacts;
   readonly link: LinkReport;
-  /** Whether one of its ends fails requests. */
+  /** Whether one of its ends fails requests, or its report does not arrive. */
   readonly isHarmful: boolean;
 }
 
@@ -25,8 +25,7 @@ export function brokenLinksOf(facts: ClusterFacts): BrokenLink[] {
     (from.report.links ?? []).flatMap((link) => {
       const to = facts.members.find(({ id }) => id === link.memberId);
       if (to === undefined || !isRunning(to, facts)) return [];
-      const isSilent = to.problem === null && to.report === null;
-      const isHarmful = isSilent || isImpaired(from, facts) || isImpaired(to, facts);
+      const isHarmful = to.report === null || isImpaired(from, facts) || isImpaired(to, facts);
       return link.failures > (isHarmful ? 1 : BREAKS_MAX) ? [{ from, to, link, isHarmful }] : [];
     }),
   );

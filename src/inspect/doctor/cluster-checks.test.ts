@@ -154,6 +154,18 @@ const TROUBLES: [string, Partial<ClusterFacts>, [check: string, what: RegExp, re
       [["peers", /from m2 to m3 2 times/, /MTU/]],
     ],
     [
+      "a report is so large that it breaks the connection",
+      {
+        members: [
+          member(1),
+          linked(2, { failures: 2, failure: "the member does not respond" }),
+          member(3, { report: null, problem: "m2 has no connection to it" }),
+        ],
+        downIds: [],
+      },
+      [["peers", /from m2 to m3 2 times/, /MTU/]],
+    ],
+    [
       "the member that collects the facts has the wrong clock",
       { members: [0, 6e5, 6e5].map((clockAheadMs, at) => linked(at + 1, {}, { clockAheadMs })) },
       [["clocks", /m1 is 600 s behind the other/, /set-ntp/]],
@@ -804,6 +816,12 @@ test.each([
     withArchive({ access: "unreadable" }),
     withArchive({}),
     /^fault m2 cannot read[^\n]*\nrisk m1/,
+  ],
+  [
+    "the archive lags, because the leader cannot read it",
+    withArchive({ access: "unreadable" }, { archive: { ...REPORT.archive, lagSeconds: 100 } }),
+    withArchive({}),
+    /^fault m2 cannot read/,
   ],
   [
     "a directory is not shared",
