@@ -1,6 +1,6 @@
 export { FENCE_ALARMS } from "./archive/lift-fence.ts";
 export { startProblems } from "./check-start.ts";
-export { writeTextFile } from "./data/json-file.ts";
+export { writeText, writeTextFile } from "./data/json-file.ts";
 export { readMarkers, setMarker } from "./data/markers.ts";
 export type { FindPeers, PeerSide } from "./network/peer-side.ts";
 export { sendExitNotice } from "./overview/exit-notices.ts";

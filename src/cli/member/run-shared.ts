@@ -10,13 +10,12 @@ import { once } from "node:events";
 import { existsSync, promises, readFileSync, rmSync } from "node:fs";
 import { createServer } from "node:net";
 import { join } from "node:path";
-import { utf8 } from "../../base/bytes.ts";
 import { CONTROL_SUFFIX, ENDPOINT_FILE } from "../../base/embedding.ts";
 import { memberPaths } from "../../base/member-paths.ts";
 import { BunClock, BunDisk, type OwnerRecord } from "../../io/bun/index.ts";
 import type { RootLogger } from "../../io/bun/log/index.ts";
 import { DiskError, type DiskFile, poll } from "../../io/index.ts";
-import { type RunningMember, writeTextFile } from "../../member/index.ts";
+import { type RunningMember, writeText, writeTextFile } from "../../member/index.ts";
 import type { Config } from "../../member/settings/index.ts";
 import { logLockPath } from "../../wal/index.ts";
 import { AttachedPrograms } from "./attached-programs.ts";
@@ -146,10 +145,8 @@ export class SharedHost {
 }
 
 function overwrite(file: DiskFile, text: string): void {
-  const bytes = utf8(text);
   try {
-    file.writeAt(bytes, 0, bytes.length, 0);
-    file.truncate(bytes.length);
+    writeText(file, text);
   } catch (error) {
     // A full /tmp must not stop the store.
     if (!(error instanceof DiskError)) throw error;

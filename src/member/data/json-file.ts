@@ -69,10 +69,11 @@ export function writeTextFile(disk: Disk, path: string, text: string): void {
   }
 }
 
-function writeText(file: DiskFile, text: string): void {
+/** Replaces the contents of an open file. It is truncated last, so that a rejected write does not cut it short. */
+export function writeText(file: DiskFile, text: string): void {
   const bytes = utf8(text);
-  file.truncate(bytes.length);
   file.writeAt(bytes, 0, bytes.length, 0);
+  file.truncate(bytes.length);
 }
 
 /** Removes a file durably. Returns false if there was none. */
