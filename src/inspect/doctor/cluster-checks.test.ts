@@ -624,6 +624,14 @@ const TROUBLES: [string, Partial<ClusterFacts>, [check: string, what: RegExp, re
       [["corruption", /^m3 has a corrupt database file: db: page 7: why\.$/, /ctl restore/]],
     ],
     [
+      "a corrupt member turns its clients away while it fetches a copy",
+      {
+        ...third({ problem: "EOF", report: { ...REPORT, corruption: "corrupt database file" } }),
+        downIds: [],
+      },
+      [["corruption", /^m3 has a corrupt database file/, /closes the connections of clients/]],
+    ],
+    [
       "members have diverged",
       {
         members: [[3n], [3n], [1n, 2n]].map((divergedIds, i) =>

@@ -100,8 +100,9 @@ export const corruption: ClusterCheck = each(
     const what = `${name} has a ${at < 0 ? cause : cause.slice(0, at)}.`;
     const remedy =
       "Check the member's disk. The member's log lists the affected keys. It repairs itself if a " +
-      "peer or its archive has an intact copy, or if only its last commit is lost. If it logs that " +
-      `this failed, save the keys that you need and restore a snapshot: ${rebuildAdvice()}`;
+      "peer or its archive has an intact copy, or if only its last commit is lost. While it fetches " +
+      "the copy, it closes the connections of clients, and logs its progress. If it logs that the repair " +
+      `failed, save the keys that you need and restore a snapshot: ${rebuildAdvice()}`;
     return { severity: "fault", what, remedy };
   },
 );

@@ -36,6 +36,8 @@ function isExplained(member: MemberFacts, facts: ClusterFacts): boolean {
   if (isWaitingForSpace(member) || snapshotFinding(member, facts) !== null) return true;
   if (unheardMembers(facts).includes(member)) return true;
   if (member.report !== null && lacksDescriptors(member.report)) return true;
+  // A member closes its clients' connections while it repairs itself.
+  if (member.report?.corruption) return true;
   // A member that fails requests also fails the login, but its peers have passed on its report.
   if (isImpaired(member, facts) || hasDiskFault(member)) return true;
   return hasPeerFinding(member, facts) || hasDiverged(member, facts);

@@ -67,7 +67,8 @@ function congestionFindings(facts: ClusterFacts): Finding[] {
       `The link from ${nameOf(from)} to ${nameOf(to)} is saturated or loses packets: a round trip ` +
       `takes at least ${Math.round(link.queuedRoundTripMs!)} ms instead of ${Math.ceil(link.fastestRoundTripMs!)} ms.`,
     remedy:
-      "Check the bandwidth, the packet loss and the MTU between the two machines. " +
+      "Check the bandwidth, the packet loss and the MTU between the two machines. A restore or a repair " +
+      "also fills a link while it copies the database. " +
       "To find the clients that write the most, run: cairn ctl top --once",
     isSymptom: ends.size > 2,
   }));
