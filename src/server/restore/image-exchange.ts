@@ -98,7 +98,10 @@ export class ImageExchange {
     for (;;) {
       const response = await this.#request(member, "restore-stage", id, sizeBytes, isArchived);
       if (typeof response === "string") {
-        throw new Error(`member ${hexId(member)} did not store the image: ${response}`);
+        throw new Error(
+          `member ${hexId(member)} did not store the image: ${response}; no key was changed, ` +
+            "and a new restore does not wait for members that are down",
+        );
       }
       const [receivedBytes = 0, isReady] = decodeNumbers(response, 2) ?? [];
       onProgress(receivedBytes);
