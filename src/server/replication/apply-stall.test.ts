@@ -15,6 +15,7 @@ function setup() {
     isWaitingForDisk: () => facts.disk,
     diskToleranceTicks: () => facts.tolerance ?? 0,
     isRestoring: () => facts.restore,
+    isRepairing: () => facts.repair === true,
   });
   return { stall, facts, logger };
 }
@@ -33,6 +34,10 @@ function firstStall(change) {
 test("a hung disk or a pending snapshot stalls a member after three election timeouts", () => {
   expect(firstStall(() => ({}))).toEqual([30, "disk"]);
   expect(firstStall(() => ({ disk: false, snapshot: 9 }))).toEqual([30, "snapshot"]);
+});
+
+test("a member that waits for a repair does not blame its disk", () => {
+  expect(firstStall(() => ({ repair: true }))).toEqual([30, "repair"]);
 });
 
 test("a slow quorum extends the wait for the disk, but not the wait for a snapshot", () => {

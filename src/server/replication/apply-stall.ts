@@ -13,7 +13,7 @@ const BLOCKED_ELECTIONS = 3;
 /** Election timeouts for which a quorum must have been ahead. It is less, because the peers' reports lag. */
 const BEHIND_ELECTIONS = 2;
 
-export type StallCause = "disk" | "snapshot";
+export type StallCause = "disk" | "snapshot" | "repair";
 
 export interface ApplyStallParts {
   readonly logger: Logger;
@@ -28,6 +28,8 @@ export interface ApplyStallParts {
   /** See `QuorumPace.toleranceTicks`. */
   readonly diskToleranceTicks: () => number;
   readonly isRestoring: () => boolean;
+  /** A member that waits for a peer's database commits nothing, but its disk is not slow. */
+  readonly isRepairing: () => boolean;
 }
 
 export class ApplyStall {
@@ -80,7 +82,8 @@ export class ApplyStall {
     if (awaitsSnapshot) this.onSnapshotWait();
     if (this.#behindTicks < BEHIND_ELECTIONS * electionTimeoutTicks) return;
     if (!awaitsSnapshot && this.#blockedTicks < this.#parts.diskToleranceTicks()) return;
-    this.#begin(awaitsSnapshot ? "snapshot" : "disk");
+    if (awaitsSnapshot) this.#begin("snapshot");
+    else this.#begin(this.#parts.isRepairing() ? "repair" : "disk");
   }
 
   #isQuorumAhead(): boolean {

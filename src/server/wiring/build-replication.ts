@@ -93,6 +93,7 @@ export function buildReplication(
     isWaitingForDisk: () => loop.diskStalledMs() > 0 || !committer.hasRoom() || backlog.isFull,
     diskToleranceTicks: () => quorumPace.toleranceTicks,
     isRestoring: () => restoreApplier.isWaiting,
+    isRepairing: () => corruption.cause !== null,
   });
   applyStall.onStall(() => reads.failWaiting(errNoLeader));
   const loop: RaftLoop = new RaftLoop({
