@@ -1,12 +1,13 @@
 import { expect, test } from "bun:test";
 import { MemberWorld } from "../testing/member-world.ts";
 import { downloadDatabase } from "./download-database.ts";
+import { CHUNK_BYTES } from "./repair-messages.ts";
 
 test("the source keeps its copy open while each chunk takes a minute to arrive", async () => {
   const world = new MemberWorld().start();
   for (const key of ["a", "b"]) world.put(key, "v".repeat(700_000));
   world.run(1000);
-  const { disk, clock, member } = world;
+  const { disk, clock, logger, member } = world;
   const request = (peer, name, body, _timeoutMs, done) =>
     member.parts.peerRequests.handle(peer, name, body, (response) =>
       clock.setTimer(name === "database-read" ? 60_000 : 1, () => done(response)),
@@ -14,6 +15,7 @@ test("the source keeps its copy open while each chunk takes a minute to arrive",
   const parts = {
     disk,
     clock,
+    logger,
     path: "/copy",
     transport: { request },
     isCancelled: () => false,
@@ -25,4 +27,9 @@ test("the source keeps its copy open while each chunk takes a minute to arrive",
     await new Promise(setImmediate);
   }
   expect(await download).toBeNull();
+  const progress = logger.lines.find(({ message }) => message.startsWith("still receiving"));
+  expect(progress.fields).toEqual({
+    "received-bytes": CHUNK_BYTES,
+    "total-bytes": disk.contents("/copy").length,
+  });
 });

@@ -1,7 +1,8 @@
 /** Downloads the database from the `RepairSource` of a peer. */
 import { EMPTY_BYTES, utf8Text } from "../../base/bytes.ts";
-import { type Clock, every } from "../../io/index.ts";
+import { type Clock, every, type Logger } from "../../io/index.ts";
 import type { PeerAnswer, PeerTransport } from "../../peer/index.ts";
+import { TransferProgress } from "../install/transfer-progress.ts";
 import { STATUS_UNKNOWN_REQUEST } from "../requests/peer-requests.ts";
 import { type CopyTarget, copyChunks } from "./copy-chunks.ts";
 import {
@@ -17,6 +18,7 @@ const KEEP_INTERVAL_MS = 10_000;
 
 export interface DownloadParts extends CopyTarget {
   readonly clock: Clock;
+  readonly logger: Logger;
   readonly transport: Pick<PeerTransport, "request">;
   /** Called with true when a peer's copy begins to arrive, and with false after a failed attempt. */
   readonly onReceiving: (isReceiving: boolean) => void;
@@ -37,10 +39,13 @@ export async function downloadDatabase(
     if (parts.isCancelled()) timer.cancel();
     else parts.transport.request(peer, KEEP_REQUEST, EMPTY_BYTES, KEEP_INTERVAL_MS, () => {});
   });
-  return copyChunks(parts, sizeBytes, (offset) => {
+  const progress = new TransferProgress(parts, sizeBytes);
+  return copyChunks(parts, sizeBytes, async (offset) => {
     // The disk has room for the copy by now.
     if (offset === 0) parts.onReceiving(true);
-    return request(parts, peer, READ_REQUEST, encodeNumbers(id, offset));
+    const chunk = await request(parts, peer, READ_REQUEST, encodeNumbers(id, offset));
+    if (typeof chunk !== "string") progress.update(offset + chunk.length);
+    return chunk;
   }).finally(() => timer.cancel());
 }
 

@@ -7,7 +7,7 @@ import { backoffDelayMs } from "../../base/backoff-delay.ts";
 import { beforeEachStep } from "../../base/budget.ts";
 import { EMPTY_BYTES } from "../../base/bytes.ts";
 import { isCorruption } from "../../database/index.ts";
-import { DiskError, type LogFields, type Logger, paced, pause } from "../../io/index.ts";
+import { DiskError, type LogFields, paced, pause } from "../../io/index.ts";
 import { hexId } from "../../state/cluster/index.ts";
 import { compareWithLog, type Mismatch, unusable } from "../install/compare-history.ts";
 import { removeStaged } from "../install/staged-file.ts";
@@ -24,7 +24,6 @@ const OWN_FILE_RETRY_MS_MAX = 600_000;
 const PEERS_FIRST_MS = 3000;
 
 export interface FetchParts extends DownloadParts {
-  readonly logger: Logger;
   readonly peers: readonly bigint[];
   /** Null without an archive. Returns null once the new file is durable, or the reason for the failure. */
   readonly copyFromArchive: ((indexMin: number) => Promise<string | null>) | null;

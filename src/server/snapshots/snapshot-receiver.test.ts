@@ -1,6 +1,6 @@
 // Tests that a received snapshot is accepted only if it is complete, sound and as announced, and
 // that any fault ends only the transfer.
-import { expect, test } from "bun:test";
+import { expect, spyOn, test } from "bun:test";
 import { encodePutRequest } from "../../api/index.ts";
 import { concatBytes, utf8 } from "../../base/bytes.ts";
 import { crc32c } from "../../base/crc32c.ts";
@@ -192,6 +192,19 @@ test("SnapshotReceiver goes on where a broken connection left off, under the sam
   // The sender starts again: its old transfer is dead, whether or not that was noticed.
   expect(begin(other, sent, "2")!.receivedBytes).toBe(0);
   expect(receive(other, sent, "2")).toBe(true);
+});
+
+test("SnapshotReceiver logs the progress of a slow transfer every ten seconds", () => {
+  const [fixture, sent] = [newFixture(), sentBy(20)];
+  const sink = begin(fixture, sent);
+  using info = spyOn(fixture.logger, "info");
+  for (let at = 0; at < 500; at += 100) {
+    fixture.clock.advance(5000);
+    sink.write(sent.bytes.subarray(at, at + 100));
+  }
+  expect(info.mock.calls.map(([, fields]) => fields)).toEqual(
+    [200, 400].map((bytes) => ({ "received-bytes": bytes, "total-bytes": sent.bytes.length })),
+  );
 });
 
 test("SnapshotReceiver takes one at a time; a newer leader goes first", () => {

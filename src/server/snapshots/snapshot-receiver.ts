@@ -20,6 +20,7 @@ import type { EntryChain } from "../../state/machine/index.ts";
 import type { WriteAheadLog } from "../../wal/index.ts";
 import { contradictsChain, OTHER_HISTORY } from "../install/compare-history.ts";
 import { removeStaged, StagedFile, type StagingDisk } from "../install/staged-file.ts";
+import { TransferProgress } from "../install/transfer-progress.ts";
 import { type VerifiedDatabase, verifyDatabase } from "../install/verify-database.ts";
 import type { MemoryGuard } from "../memory/memory-guard.ts";
 import { correctDatabase } from "./correct-database.ts";
@@ -132,6 +133,7 @@ class Arriving implements SnapshotSink {
   readonly #ended: (arriving: Arriving) => void;
   readonly #path: string;
   readonly #startMs: number;
+  readonly #progress: TransferProgress;
   #state: "connected" | "suspended" | "finishing" | "over" = "suspended";
   /** Reason why the snapshot will be rejected, whatever else arrives. */
   #problem: string | null = null;
@@ -151,6 +153,7 @@ class Arriving implements SnapshotSink {
     this.#ended = ended;
     this.#path = parts.files.partPathOf(transfer.message.snapshot.index);
     this.#startMs = parts.clock.monotonicMs();
+    this.#progress = new TransferProgress(parts, transfer.sizeBytes);
   }
 
   isTransfer({ id, sizeBytes, message }: SnapshotTransfer): boolean {
@@ -193,6 +196,7 @@ class Arriving implements SnapshotSink {
     // Bytes count even after a failure, because the sender continues to the end, where it gets the
     // verdict.
     this.receivedBytes += chunk.length;
+    this.#progress.update(this.receivedBytes);
     this.checksum = combineCrc32c(this.checksum, checksum, chunk.length);
     if (this.#problem !== null) return;
     this.#problem = attempt(() => this.#file.write(chunk))?.message ?? null;

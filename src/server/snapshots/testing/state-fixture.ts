@@ -5,7 +5,7 @@
 
 import { budget } from "../../../base/budget.ts";
 import { utf8Text } from "../../../base/bytes.ts";
-import { Background } from "../../../io/index.ts";
+import { Background, type Logger } from "../../../io/index.ts";
 import type { FaultDisk } from "../../../io/testing/fault-disk.ts";
 import { SimClock } from "../../../io/testing/sim-clock.ts";
 import type { SnapshotMessage, SnapshotSource, SnapshotTransfer } from "../../../peer/index.ts";
@@ -33,6 +33,7 @@ export interface SentSnapshot {
 export class StateFixture {
   readonly disk: FaultDisk;
   readonly clock = new SimClock();
+  readonly logger: Logger;
   readonly background = new Background(this.clock);
   readonly state: MemberState;
   readonly files: ReceivedSnapshots;
@@ -56,6 +57,7 @@ export class StateFixture {
     this.files = new ReceivedSnapshots(disk, state.storage.snapshotDirectory);
     const { files } = this;
     const { logger, pageCacheBytes, onDiskFailure } = options;
+    this.logger = logger;
     const memory = { isExhausted: () => this.isMemoryExhausted };
     this.receiver = new SnapshotReceiver({
       files,
