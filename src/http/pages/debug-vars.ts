@@ -10,7 +10,7 @@ type Variables = Readonly<Record<string, unknown>>;
 
 /**
  * Serves /debug/vars in the form of Go's expvar: sorted names, one on each line. The values must
- * fit JSON.
+ * fit JSON, and undefined ones are omitted.
  */
 export function debugVarsPart(
   clock: Clock,
@@ -24,6 +24,7 @@ export function debugVarsPart(
       pageContext(request, info, () => clock.monotonicMs()),
     );
     const lines = Object.keys(variables)
+      .filter((name) => variables[name] !== undefined)
       .sort()
       .map((name) => `${JSON.stringify(name)}: ${JSON.stringify(variables[name])}`);
     const type = "application/json; charset=utf-8";

@@ -88,7 +88,7 @@ export function testApplication(changes: Partial<TestOptions> = {}): TestApplica
   ];
   const pages = [
     versionPart(health),
-    debugVarsPart(clock, () => ({ cmdline: ["cairn"], b: 1 })),
+    debugVarsPart(clock, () => ({ cmdline: ["cairn"], b: 1, unknown: undefined })),
     debugTopPart(clock, options.readTop),
     ...(options.gateway ? [gatewayPart({ ...options, background })] : []),
   ];

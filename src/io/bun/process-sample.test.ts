@@ -2,6 +2,7 @@ import { expect, test } from "bun:test";
 import { once } from "node:events";
 import { readdirSync } from "node:fs";
 import { type AddressInfo, connect, createServer } from "node:net";
+import { lacks } from "../../../test/support/requirements.ts";
 import { processSample } from "./process-sample.ts";
 
 const BYTES = 60_000;
@@ -16,7 +17,7 @@ async function sendOverLoopback(): Promise<void> {
   server.close();
 }
 
-test.skipIf(process.platform !== "linux")("processSample reads what Linux tells", async () => {
+test.skipIf(lacks("linux"))("processSample reads what Linux tells", async () => {
   const before = processSample();
   await sendOverLoopback();
   const after = processSample();
@@ -25,5 +26,10 @@ test.skipIf(process.platform !== "linux")("processSample reads what Linux tells"
   expect(after.virtualBytesMax!).toBeGreaterThanOrEqual(after.virtualBytes!);
   expect(after.openFilesMax!).toBeGreaterThan(after.openFiles!);
   expect(Math.abs(after.threads! - readdirSync("/proc/self/task").length)).toBeLessThan(5);
-  expect(Math.abs(after.startSeconds! - (Date.now() / 1000 - process.uptime()))).toBeLessThan(5);
+});
+
+test("the start of the process is known on every system, and does not change", () => {
+  const { startSeconds } = processSample();
+  expect(processSample().startSeconds).toBe(startSeconds);
+  expect(Math.abs(startSeconds - (Date.now() / 1000 - process.uptime()))).toBeLessThan(5);
 });

@@ -53,9 +53,9 @@ function ownStat(): readonly string[] | undefined {
   return attempt(() => readFileSync("/proc/self/stat", "utf8").split(") ").at(-1)!.split(" "));
 }
 
-function startSeconds(stat: readonly string[] | undefined): number | undefined {
+function startSeconds(stat: readonly string[] | undefined): number {
   const boot = /^btime (\d+)/m.exec(attempt(() => readFileSync("/proc/stat", "utf8")) ?? "")?.[1];
-  if (boot === undefined || stat === undefined) return undefined;
+  if (boot === undefined || stat === undefined) return performance.timeOrigin / 1000;
   return Number(boot) + Number(stat[19]) / CLOCK_TICKS_PER_SECOND;
 }
 

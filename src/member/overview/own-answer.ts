@@ -84,12 +84,12 @@ export function ownAnswer(
   void archive?.checkAccess(ACCESS_AGE_MS_MAX);
   const roundTrips = peerSamples(transport).map(({ roundTripSeconds }) => roundTripSeconds);
   const wallMs = clock.wallMs();
-  const uptimeSeconds = startSeconds && Math.round(wallMs / 1000 - startSeconds);
+  const uptimeSeconds = Math.round(wallMs / 1000 - startSeconds);
   const load = member.load();
   const { syncSeconds, roundTripSeconds } = latenciesOf(walFsyncSeconds, roundTrips);
   return {
     wallMs,
-    uptimeSeconds: uptimeSeconds ?? 0,
+    uptimeSeconds,
     ledSeconds,
     dbBytes: sample.databaseFileBytes,
     load,

@@ -113,6 +113,21 @@ test.concurrent("a snapshot is saved, restored and served", async () => {
   expect(await restored.get("saved")).toBe("saved");
 });
 
+test.concurrent("doctor checks a member with the facts that this system provides", async () => {
+  const member = await startMember(newDirectory(), ["--compact-when-full"]);
+  await member.serves();
+  const read = (path) => fetch(`${member.url}${path}`).then((response) => response.text());
+  expect(JSON.parse(await read("/debug/vars")).file_descriptor_limit).not.toBe(0);
+  const metrics = await read("/metrics");
+  expect(metrics).toMatch(/^process_start_time_seconds [1-9]/m);
+  expect(metrics).not.toMatch(/^(process_\w+_fds|os_fd_\w+|go_threads) (0|NaN|undefined)$/m);
+  const cmd = [...commandOf("ctl"), `--endpoints=${member.url}`, "--command-timeout=2m", "doctor"];
+  const { stdout } = await runProgram({ cmd, environment: process.env, limitMs: WAIT_MS });
+  // A slow machine may cause other findings.
+  expect(stdout).toMatch(/^(All is well|RISK|NOTE)/m);
+  expect(stdout).not.toMatch(/was not checked|file descriptors/);
+});
+
 concurrentLongTest("the log is created in an empty directory that already exists", async () => {
   const flags = [`--wal-dir=${newDirectory()}`];
   const member = await startMember(newDirectory(), flags);

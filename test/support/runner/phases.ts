@@ -11,10 +11,12 @@ const PROCESS_HELPER =
   /support\/(cairn-command|cluster\/|member-process|reference-etcd|run-program|server-process)/;
 const PROCESS_CALL =
   /\b(Bun\.which|hasProgram|\w+WithProgram|referenceProgram|describe(Long)?WithReference)\(/;
+const NEEDS_PROGRAM = /\blacks\((\s*"(linux|root)",)*\s*"(?!linux"|root")/;
 
 export function phaseOf(path: string, source: string): string {
   const startsProcesses =
-    PROCESS_FOLDER.test(path) || PROCESS_HELPER.test(source) || PROCESS_CALL.test(source);
+    PROCESS_FOLDER.test(path) ||
+    [PROCESS_HELPER, PROCESS_CALL, NEEDS_PROGRAM].some((pattern) => pattern.test(source));
   return startsProcesses ? "processes" : "deterministic";
 }
 
