@@ -1,9 +1,10 @@
-import { afterAll, expect, test } from "bun:test";
+import { afterAll, expect, spyOn, test } from "bun:test";
 import { chownSync, mkdirSync, mkdtempSync, rmSync, statSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { DiskError } from "../disk.ts";
 import { BunDisk } from "./bun-disk.ts";
+import { platformFiles } from "./platform/own-platform.ts";
 
 const directory = mkdtempSync(join(tmpdir(), "cairn-disk-"));
 afterAll(() => rmSync(directory, { recursive: true }));
@@ -64,25 +65,64 @@ test("BunDisk tryLock is refused while another descriptor holds the lock", () =>
   second.close();
 });
 
-test("BunDisk tryLock throws when the system fails for another reason than a held lock", () => {
-  const file = new BunDisk().open(join(directory, "lock"), { create: true });
-  file.close();
-  expect(() => file.tryLock()).toThrow(
-    expect.objectContaining({ operation: "lock", code: "EBADF" }),
-  );
+test("BunDisk without syncs asks the system for none", async () => {
+  for (const withoutSync of [false, true]) {
+    using sync = spyOn(platformFiles, "sync");
+    using syncNow = spyOn(platformFiles, "syncNow");
+    const file = new BunDisk({ withoutSync }).open(join(directory, "unsynced"), { create: true });
+    const synced = new Promise((done) => file.sync(done));
+    file.syncNow();
+    for (const spy of [sync, syncNow]) expect(spy).toHaveBeenCalledTimes(withoutSync ? 0 : 1);
+    expect(await synced).toBeNull();
+    file.close();
+  }
 });
 
-test("BunDisk without syncs asks the system for none", async () => {
-  const path = join(directory, "unsynced");
-  for (const withoutSync of [false, true]) {
-    const file = new BunDisk({ withoutSync }).open(path, { create: true });
-    // The system refuses a closed file, so that an answer without an error did not come from it.
-    file.close();
-    const error = await new Promise((done) => file.sync(done));
-    expect(error === null).toBe(withoutSync);
-    if (withoutSync) file.syncNow();
-    else expect(() => file.syncNow()).toThrow("bad file descriptor");
-  }
+test("a lock that fails for another reason than a held lock throws", () => {
+  expect(() => platformFiles.tryLock(-1)).toThrow(expect.objectContaining({ code: "EBADF" }));
+});
+
+test("a closed file leaves the next owner of its descriptor alone", async () => {
+  const file = new BunDisk().open(join(directory, "closed"), { create: true });
+  file.tryLock();
+  file.close();
+  const next = new BunDisk().open(join(directory, "next"), { create: true });
+  const byte = new Uint8Array(1);
+  const closed = expect.objectContaining({ name: "DiskError", code: "EBADF" });
+  const calls = [
+    () => file.readAt(byte, 0, 1, 0),
+    () => file.writeAt(byte, 0, 1, 0),
+    () => file.writeManyAt([byte], 0),
+    () => file.syncNow(),
+    () => file.sizeBytes(),
+    () => file.truncate(1),
+    () => file.preallocate(1),
+    () => file.tryLock(),
+    () => file.isCurrent(),
+  ];
+  for (const call of calls) expect(call).toThrow(closed);
+  expect(await new Promise((done) => file.sync(done))).toEqual(closed);
+  expect(await new Promise((done) => file.truncateInBackground(1, done))).toEqual(closed);
+  expect(file.isOnlyHandle()).toBe(false);
+  file.close();
+  expect(next.sizeBytes()).toBe(0);
+  next.close();
+});
+
+test("a file keeps its descriptor until other threads have finished with it", async () => {
+  const disk = new BunDisk();
+  const file = disk.open(join(directory, "busy"), { create: true });
+  file.tryLock();
+  const running = [
+    new Promise((done) => file.sync(done)),
+    new Promise((done) => file.truncateInBackground(7, done)),
+  ];
+  file.close();
+  const next = disk.open(join(directory, "bystander"), { create: true });
+  expect(await Promise.all(running)).toEqual([null, null]);
+  const again = disk.open(file.path);
+  expect([next.sizeBytes(), again.sizeBytes(), again.tryLock()]).toEqual([0, 7, true]);
+  for (const each of [next, again]) each.close();
 });
 
 test("BunDisk makes the names of all new directories durable", () => {

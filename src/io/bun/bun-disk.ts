@@ -13,6 +13,7 @@ import { libc } from "./libc.ts";
 import { isMountOrLink } from "./mount-or-link.ts";
 import { inheritPermissions } from "./permissions.ts";
 import { platformFiles } from "./platform/own-platform.ts";
+import { systemError } from "./platform/platform-files.ts";
 import { probeDisk } from "./probe-disk.ts";
 
 const FILE_MODE = 0o600;
@@ -209,9 +210,16 @@ export class BunDisk implements Disk {
 /** A read that takes longer than this was not served from the system's page cache. */
 const CACHED_READ_MS_MAX = 0.05;
 
+function closedError(): Error {
+  return systemError("EBADF", "the file is closed");
+}
+
 class BunDiskFile implements DiskFile {
   readonly path: string;
-  readonly #descriptor: number;
+  readonly #number: number;
+  #isClosed = false;
+  /** Number of operations that use the descriptor on other threads. It stays open until they finish. */
+  #runningCount = 0;
   #isLocked = false;
   readonly #withoutSync: boolean;
   readonly #observer: WriteObserver | undefined;
@@ -219,8 +227,14 @@ class BunDiskFile implements DiskFile {
   constructor(path: string, descriptor: number, withoutSync: boolean, observer?: WriteObserver) {
     this.#observer = observer;
     this.path = path;
-    this.#descriptor = descriptor;
+    this.#number = descriptor;
     this.#withoutSync = withoutSync;
+  }
+
+  /** Throws if the file is closed, because the system may have given its number to another file. */
+  get #descriptor(): number {
+    if (this.#isClosed) throw closedError();
+    return this.#number;
   }
 
   readAt(buffer: Uint8Array, offset: number, length: number, position: number): number {
@@ -296,7 +310,9 @@ class BunDiskFile implements DiskFile {
       setImmediate(done, null);
       return;
     }
-    platformFiles.sync(this.#descriptor, (cause) => {
+    if (!this.#beginInBackground("sync", done)) return;
+    platformFiles.sync(this.#number, (cause) => {
+      this.#endInBackground();
       done(cause ? wrap("sync", this.path, cause) : null);
     });
   }
@@ -318,13 +334,15 @@ class BunDiskFile implements DiskFile {
 
   truncateInBackground(sizeBytes: number, done: (error: DiskError | null) => void): void {
     this.#observer?.beforeWrite(this.path);
+    if (!this.#beginInBackground("truncate", done)) return;
     const finish = (cause: Error | null): void => {
+      this.#endInBackground();
       this.#observer?.afterWrite?.(this.path);
       done(cause ? wrap("truncate", this.path, cause) : null);
     };
-    fs.fstat(this.#descriptor, (cause, stats) => {
+    fs.fstat(this.#number, (cause, stats) => {
       if (cause) finish(cause);
-      else truncateInSteps(this.#descriptor, stats.size, sizeBytes, finish);
+      else truncateInSteps(this.#number, stats.size, sizeBytes, finish);
     });
   }
 
@@ -373,10 +391,30 @@ class BunDiskFile implements DiskFile {
   }
 
   isOnlyHandle(): boolean {
-    return libc()?.isOnlyDescriptor(this.#descriptor) === true;
+    return !this.#isClosed && libc()?.isOnlyDescriptor(this.#number) === true;
   }
 
   close(): void {
-    attempt("close", this.path, () => closeWithoutWaiting(this.#descriptor));
+    if (this.#isClosed) return;
+    this.#isClosed = true;
+    this.#isLocked = false;
+    if (this.#runningCount > 0) return;
+    attempt("close", this.path, () => closeWithoutWaiting(this.#number));
+  }
+
+  /** If the file is closed, this returns false and reports that to `done`. */
+  #beginInBackground(operation: string, done: (error: DiskError) => void): boolean {
+    if (this.#isClosed) setImmediate(done, wrap(operation, this.path, closedError()));
+    else this.#runningCount++;
+    return !this.#isClosed;
+  }
+
+  #endInBackground(): void {
+    if (--this.#runningCount > 0 || !this.#isClosed) return;
+    try {
+      closeWithoutWaiting(this.#number);
+    } catch {
+      // The descriptor is released in any case, and only a sync promises durability.
+    }
   }
 }
