@@ -32,6 +32,12 @@ export const PROGRAM_VARIABLE = "CAIRN_PROGRAM";
  */
 export const RESTART_VARIABLE = "CAIRN_RESTART";
 
+/**
+ * Environment variable that is set if `cairn ctl` has started the member of a closed store. Such a member never creates
+ * a data directory, and keeps the whole history until a program attaches.
+ */
+export const TOOL_VARIABLE = "CAIRN_TOOL";
+
 /** Environment variable with the history in milliseconds that the program will set once the member is ready. */
 export const HISTORY_VARIABLE = "CAIRN_HISTORY_MS";
 
@@ -42,16 +48,20 @@ export const STORE_MISSING = "was removed or moved while it was open";
 export const LOCAL_ORIGIN = "http://localhost";
 
 /**
- * Suffix that turns the path of a shared member's client socket into that of its control socket. Each program keeps a
- * connection to it, and both sides send lines. The program begins with its version. The member responds with its own
- * when it is ready, and then sends its warnings. `CONTROL_LINES` has the other lines.
- * Every release must keep the exchange
- * of versions, so that it can tell why it cannot share a directory with another.
+ * Suffix of a shared member's control socket, whose path is the same in every run. The client socket has a random
+ * suffix of the same length instead, so that its address cannot reach a later run.
+ *
+ * Each program keeps a connection to the control socket, and both sides send lines. The program begins with its
+ * version, and `cairn ctl` with `CONTROL_LINES.tool`. When the member is ready, it responds with its own version and
+ * its URL, and then sends its warnings. Every release must keep this exchange, so that it can tell why it cannot share
+ * a directory with another, and so that `cairn ctl` works with all of them.
  */
 export const CONTROL_SUFFIX = ".control";
 
 /** First words of the lines on the control socket. Durations are in milliseconds, or `Infinity`. */
 export const CONTROL_LINES = {
+  /** From `cairn ctl`, in place of a version. */
+  tool: "tool",
   /** From a program, followed by its process ID, its thread ID and the history that it wants. */
   history: "history",
   /** From the member, followed by the longest history that any other program wants. */
@@ -63,5 +73,5 @@ export const CONTROL_LINES = {
   close: "close",
 } as const;
 
-/** File in a data directory that contains the URL of its shared member, for tools such as `cairn ctl`. */
+/** File in a data directory with the URL of its shared member. It is empty while that runs only for `cairn ctl`. */
 export const ENDPOINT_FILE = "member/endpoint";

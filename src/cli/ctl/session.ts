@@ -29,6 +29,7 @@ import { newPrinter } from "./new-printer.ts";
 import { askPassword } from "./password-prompt.ts";
 import type { Printer } from "./printers/printer.ts";
 import { trimSpace } from "./split-words.ts";
+import { reachStore, type StoreAccess } from "./store-endpoint.ts";
 import { tlsOptions } from "./tls-flags.ts";
 
 export interface Session {
@@ -65,7 +66,30 @@ export async function withSession(
   work: (session: Session) => Promise<void>,
   options: SessionOptions = {},
 ): Promise<void> {
-  const session = await openSession(context, flags, options);
+  let store = null as StoreAccess | null;
+  const locate = async (given: readonly string[]): Promise<readonly string[]> => {
+    store = await reachStore(given, flags);
+    return store === null ? given : [store.url];
+  };
+  try {
+    const session = await openSession(context, flags, options, locate);
+    // The address is only valid for one run, so waiting for another connection would be futile.
+    store?.signal.addEventListener("abort", () => session.client.close());
+    await runSession(session, flags, work);
+  } catch (error) {
+    if (store?.signal.aborted) context.io.stderr.write("Error: the store's member has exited\n");
+    throw error;
+  } finally {
+    await store?.release();
+  }
+}
+
+async function runSession(
+  session: Session,
+  flags: FlagSet,
+  work: (session: Session) => Promise<void>,
+): Promise<void> {
+  const { context } = session;
   try {
     await work(session);
   } catch (error) {
@@ -88,11 +112,12 @@ async function openSession(
     allowsEmptyPassword = false,
     sendsAnySize = isCalledCairn(),
   }: SessionOptions,
+  locate: (given: readonly string[]) => Promise<readonly string[]>,
 ): Promise<Session> {
   applyEnvironment(context, flags);
   if (flags.flag("debug")) describeFlags(context, flags);
   const domain = flags.text("discovery-srv");
-  const endpoints =
+  const given =
     domain === ""
       ? flags.list("endpoints")
       : await discoverEndpoints(context.io.stderr, flags, new Nameservers());
@@ -104,9 +129,10 @@ async function openSession(
     allowsEmptyPassword,
   );
   const printer = newPrinter(flags.text("write-out"), flags.flag("hex"), context.output);
-  if (endpoints.length === 0) {
+  if (given.length === 0) {
     throw new ExitError(ExitCode.badConnection, "etcdclient: no available endpoints");
   }
+  const endpoints = await locate(given);
   const failures = new Map<string, string>();
   const reached = new Set<string>();
   const options: ClientOptions = {

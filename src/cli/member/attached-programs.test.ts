@@ -14,7 +14,7 @@ function readyMember() {
     onUnattended() {},
     stop,
   });
-  programs.admit();
+  programs.admit("unix:///run");
   const attach = async (version = CAIRN_VERSION) => {
     const methods = { setEncoding: () => socket, write: mock(), end: mock() };
     const socket = Object.assign(new EventEmitter(), methods);
@@ -47,4 +47,14 @@ test("a member makes way for another version once its own programs have gone", a
 test("a new member tells its version to a program that was upgraded while it ran", async () => {
   const { attach } = readyMember();
   expect((await attach("0.0.1")).end).toHaveBeenCalledWith(`${CAIRN_VERSION}\n`);
+});
+
+test("another version waits while only tools are attached, until a program attaches", async () => {
+  const { stop, attach } = readyMember();
+  expect((await attach("tool")).write).toHaveBeenCalledWith(`${CAIRN_VERSION}\nunix:///run\n`);
+  const other = await attach("0.7.0");
+  jest.runAllTimers();
+  for (const call of [other.end, other.write, stop]) expect(call).not.toHaveBeenCalled();
+  await attach();
+  expect(other.end).toHaveBeenCalledWith(`${CAIRN_VERSION}\n`);
 });

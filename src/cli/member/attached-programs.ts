@@ -15,7 +15,7 @@ const BACKLOG_LENGTH_MAX = 64 << 10;
 export interface SharedMember {
   /** Checks the member's files, and returns false if it is stopping. */
   isServing(): boolean;
-  onAttended(): void;
+  onAttended(isTool: boolean): void;
   /** Called when the last program has ended without closing the store. */
   onUnattended(): void;
   stop(): void;
@@ -24,6 +24,12 @@ export interface SharedMember {
 export class AttachedPrograms {
   readonly histories = new WantedHistories();
   readonly #attached = new Set<Socket>();
+  /** The attached connections that belong to `cairn ctl`. */
+  readonly #tools = new WeakSet<Socket>();
+  /** Programs of another version, which wait until the member has finished its work for `cairn ctl` and exits. */
+  readonly #deferred = new Set<Socket>();
+  readonly #isForTool: boolean;
+  #url = "";
   readonly #ready = Promise.withResolvers<void>();
   readonly #member: SharedMember;
   /** Resolves when the last program that has requested the lock has released it. No program attaches before. */
@@ -33,8 +39,9 @@ export class AttachedPrograms {
   #backlog = "";
   #linger: ReturnType<typeof setTimeout> | undefined;
 
-  constructor(member: SharedMember) {
+  constructor(member: SharedMember, isForTool: boolean = false) {
     this.#member = member;
+    this.#isForTool = isForTool;
   }
 
   get isEmpty(): boolean {
@@ -42,7 +49,8 @@ export class AttachedPrograms {
   }
 
   /** Begins to respond to programs, including those that have connected during the start. */
-  admit(): void {
+  admit(url: string): void {
+    this.#url = url;
     this.#linger = setTimeout(() => this.#member.stop(), LINGER_MS);
     this.#ready.resolve();
   }
@@ -72,6 +80,7 @@ export class AttachedPrograms {
     });
     socket.on("error", () => {}); // The event "close" follows.
     socket.on("close", () => {
+      this.#deferred.delete(socket);
       if (!this.#attached.has(socket)) return;
       this.#detach(socket);
       if (this.#attached.size > 0) return;
@@ -92,19 +101,30 @@ export class AttachedPrograms {
   /** A stopping member does not respond. Its exit closes the connection, and the program starts the next one. */
   #greet(socket: Socket, version: string): void {
     if (socket.destroyed || !this.#member.isServing()) return;
-    if (version !== CAIRN_VERSION) {
-      // A program that was upgraded and restarted must not fail because its old member still lingers.
-      // One that has started this member itself, after an upgrade under it, would only start another one like it.
-      if (this.#attached.size === 0 && this.#hasServed) this.#member.stop();
-      else socket.end(`${CAIRN_VERSION}\n`);
+    const isTool = version === CONTROL_LINES.tool;
+    if (version !== CAIRN_VERSION && !isTool) {
+      this.#turnAway(socket);
       return;
     }
     clearTimeout(this.#linger);
     this.#hasServed = true;
-    this.#member.onAttended();
+    this.#member.onAttended(isTool);
     this.#attached.add(socket);
-    socket.write(`${CAIRN_VERSION}\n${this.#backlog}`);
+    if (isTool) this.#tools.add(socket);
+    else for (const each of this.#deferred) each.end(`${CAIRN_VERSION}\n`);
+    socket.write(`${CAIRN_VERSION}\n${this.#url}\n${this.#backlog}`);
     this.#backlog = "";
+  }
+
+  #turnAway(socket: Socket): void {
+    const hasOnlyTools = this.isEmpty
+      ? this.#isForTool
+      : this.#attached.values().every((each) => this.#tools.has(each));
+    // A program that was upgraded and restarted must not fail because its old member still lingers.
+    // One that has started this member itself, after an upgrade under it, would only start another one like it.
+    if (this.isEmpty && this.#hasServed) this.#member.stop();
+    else if (hasOnlyTools) this.#deferred.add(socket);
+    else socket.end(`${CAIRN_VERSION}\n`);
   }
 
   #handle(socket: Socket, line: string): void {

@@ -1,6 +1,6 @@
 /** Ends the process of a member before it changes a data directory that another program has taken or changed. */
 import { existsSync } from "node:fs";
-import { RESTART_VARIABLE } from "../../base/embedding.ts";
+import { RESTART_VARIABLE, TOOL_VARIABLE } from "../../base/embedding.ts";
 import { memberPaths, OWNER_FILE } from "../../base/member-paths.ts";
 import { BunClock, OwnerRecord, type WriteObserver } from "../../io/bun/index.ts";
 import type { RootLogger } from "../../io/bun/log/index.ts";
@@ -48,7 +48,8 @@ export class DirectoryGuard implements WriteObserver {
         path,
       }),
     );
-    this.#isRestarting = process.env[RESTART_VARIABLE] !== undefined && !config["in-memory"];
+    const needsStore = RESTART_VARIABLE in process.env || TOOL_VARIABLE in process.env;
+    this.#isRestarting = needsStore && !config["in-memory"];
     if (this.#isRestarting) {
       this.#files.watchForRemoval();
       if (![databasePath, walDirectory].every(existsSync)) process.exit(EXIT_OK);

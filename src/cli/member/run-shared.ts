@@ -7,14 +7,14 @@
  * The file of the second lock also passes `WantedHistories` on to the next member.
  */
 import { once } from "node:events";
-import { existsSync, promises, readFileSync, rmSync } from "node:fs";
+import { existsSync, promises, readdirSync, readFileSync, rmSync } from "node:fs";
 import { createServer } from "node:net";
-import { join } from "node:path";
-import { CONTROL_SUFFIX, ENDPOINT_FILE } from "../../base/embedding.ts";
+import { basename, dirname, join } from "node:path";
+import { CONTROL_SUFFIX, ENDPOINT_FILE, TOOL_VARIABLE } from "../../base/embedding.ts";
 import { memberPaths } from "../../base/member-paths.ts";
 import { BunClock, BunDisk, type OwnerRecord } from "../../io/bun/index.ts";
 import type { RootLogger } from "../../io/bun/log/index.ts";
-import { DiskError, type DiskFile, poll } from "../../io/index.ts";
+import { DiskError, poll } from "../../io/index.ts";
 import { type RunningMember, writeText, writeTextFile } from "../../member/index.ts";
 import type { Config } from "../../member/settings/index.ts";
 import { logLockPath } from "../../wal/index.ts";
@@ -29,14 +29,26 @@ import { UnattendedFiles } from "./unattended-files.ts";
 const CHECK_MS = 100;
 /** Time for pending calls at a stop. It is short, because programs retry them on the next member. */
 const STOP_GRACE_MS = 100;
+/** Time in which a program can set a longer history, after it has attached to a member that `cairn ctl` has started. */
+const HISTORY_GRACE_MS = 30_000;
+
+const isForTool = TOOL_VARIABLE in process.env;
 
 export class SharedHost {
-  readonly #programs = new AttachedPrograms({
-    isServing: () => this.#checkForProgram(),
-    onAttended: () => this.#files.unwatch(),
-    onUnattended: () => this.#onUnattended(),
-    stop: () => this.#stop(),
-  });
+  readonly #programs = new AttachedPrograms(
+    {
+      isServing: () => this.#checkForProgram(),
+      onAttended: (isTool) => this.#onAttended(isTool),
+      onUnattended: () => this.#onUnattended(),
+      stop: () => this.#stop(),
+    },
+    isForTool,
+  );
+  readonly #clock = new BunClock();
+  #url = "";
+  #endpointPath = "";
+  #hasHadProgram = false;
+  #keepsHistoryUntilMs = isForTool ? Number.POSITIVE_INFINITY : 0;
   // The log has every acknowledged write, so the member need not stop cleanly. Nobody is there to be told.
   readonly #files = new UnattendedFiles(() => process.exit(EXIT_OK));
   #directories: readonly string[] = [];
@@ -55,17 +67,21 @@ export class SharedHost {
 
   /** Like `runMember`. Returns `EXIT_OK` if another member has the sockets. */
   async run(config: Config, log: RootLogger): Promise<number> {
-    const url = config["listen-client-urls"][0]!;
-    if (!(await this.#listen(url.slice("unix://".length), config))) return EXIT_OK;
+    const directory = config["data-dir"];
+    this.#url = config["listen-client-urls"][0]!;
+    this.#endpointPath = join(directory, ENDPOINT_FILE);
+    if (!(await this.#listen(this.#url.slice("unix://".length), config))) return EXIT_OK;
     const status = await runMember(config, log, undefined, {
       files: this.#files,
       opened: (running, owner) => {
         this.#running = running;
         this.#owner = owner;
+        running.member.parts.autoCompactor.isSuspended = () =>
+          this.#clock.monotonicMs() < this.#keepsHistoryUntilMs;
+        if (isForTool && !this.#hasHadProgram) this.#publish("");
       },
     });
     if (status >= 0) return status;
-    const directory = config["data-dir"];
     const logLock = new LogLockWatch(logLockPath(config["wal-dir"]));
     const { walDirectory, snapshotDirectory } = memberPaths(directory, config["wal-dir"]);
     this.#directories = [walDirectory, snapshotDirectory];
@@ -76,32 +92,38 @@ export class SharedHost {
       log.fatal("the data directory was removed or replaced while it was open", { directory });
       process.exit(EXIT_FAILED);
     };
-    writeTextFile(this.#running!.member.options.disk, join(directory, ENDPOINT_FILE), `${url}\n`);
     delaySignals(
       () => this.#stop(),
       () => {
         this.#isSignaled = true;
       },
     );
-    poll(new BunClock(), CHECK_MS, () => this.#checkInBackground(logLock));
-    this.#programs.admit();
+    poll(this.#clock, CHECK_MS, () => this.#checkInBackground(logLock));
+    this.#programs.admit(this.#url);
     return status;
   }
 
   async #listen(clientPath: string, config: Config): Promise<boolean> {
-    const controlPath = clientPath + CONTROL_SUFFIX;
-    const lock = new BunDisk().open(`${clientPath}.lock`, { create: true });
+    const stem = clientPath.slice(0, -CONTROL_SUFFIX.length);
+    const controlPath = stem + CONTROL_SUFFIX;
+    const lock = new BunDisk().open(`${stem}.lock`, { create: true });
     if (!lock.tryLock() || !lock.isCurrent()) return false;
     this.#socketFiles = [clientPath, controlPath, lock.path];
     const { histories } = this.#programs;
-    histories.restore(readFileSync(lock.path, "utf8"), (text) => overwrite(lock, text));
+    histories.restore(readFileSync(lock.path, "utf8"), (text) =>
+      ignoreDiskError(() => writeText(lock, text)),
+    );
     process.on("exit", () => {
       if (!lock.isCurrent()) return;
       for (const path of [clientPath, controlPath]) rmSync(path, { force: true });
       const isStillOpen = !histories.isEmpty && existsSync(logLockPath(config["wal-dir"]));
       if (!isStillOpen) rmSync(lock.path, { force: true });
     });
-    rmSync(controlPath, { force: true });
+    // A member that was killed has left its sockets behind.
+    for (const name of readdirSync(dirname(stem))) {
+      const path = join(dirname(stem), name);
+      if (name.startsWith(basename(stem)) && path !== lock.path) rmSync(path, { force: true });
+    }
     const server = createServer((socket) => this.#programs.accept(socket));
     await once(server.listen(controlPath), "listening");
     return true;
@@ -132,6 +154,24 @@ export class SharedHost {
     return true;
   }
 
+  #onAttended(isTool: boolean): void {
+    this.#files.unwatch();
+    if (isTool || this.#hasHadProgram) return;
+    this.#hasHadProgram = true;
+    if (isForTool) this.#keepsHistoryUntilMs = this.#clock.monotonicMs() + HISTORY_GRACE_MS;
+    this.#publish(`${this.#url}\n`);
+  }
+
+  /** Writes the endpoint file, or removes it if `text` is null. */
+  #publish(text: string | null): void {
+    const { disk } = this.#running!.member.options;
+    ignoreDiskError(() =>
+      text === null
+        ? disk.remove(this.#endpointPath)
+        : writeTextFile(disk, this.#endpointPath, text),
+    );
+  }
+
   #onUnattended(): void {
     this.#exitIfDataIsGone();
     this.#files.watch(this.#directories);
@@ -139,16 +179,17 @@ export class SharedHost {
 
   #stop(): void {
     this.#exitIfDataIsGone();
+    if (!this.#isStopping) this.#publish(null);
     this.#isStopping = true;
     void this.#running!.stop(STOP_GRACE_MS).then(() => process.exit(EXIT_OK));
   }
 }
 
-function overwrite(file: DiskFile, text: string): void {
+function ignoreDiskError(write: () => void): void {
   try {
-    writeText(file, text);
+    write();
   } catch (error) {
-    // A full /tmp must not stop the store.
+    // A full disk or /tmp must not stop the store.
     if (!(error instanceof DiskError)) throw error;
   }
 }

@@ -46,13 +46,16 @@ function readRuns(directory: string): StoreRun[] {
   }
 }
 
-/** Also throws while the store is being removed, because a new member would create its files again. */
-export function checkStoreExists(directory: string): void {
+/** Also returns false while the store is being removed, because a new member would create its files again. */
+export function hasStore(directory: string): boolean {
   const { databasePath, walDirectory } = memberPaths(directory, "");
   const logFiles = existsSync(walDirectory) ? readdirSync(walDirectory) : [];
   // A restored snapshot has no lock before its first start.
-  if (existsSync(databasePath) && logFiles.some((name) => /^(?:lock$|restored\.)/.test(name)))
-    return;
+  return existsSync(databasePath) && logFiles.some((name) => /^(?:lock$|restored\.)/.test(name));
+}
+
+export function checkStoreExists(directory: string): void {
+  if (hasStore(directory)) return;
   throw new MemberError(
     `${directory} ${STORE_MISSING}. Put it back, or call open() again to create an empty store`,
   );

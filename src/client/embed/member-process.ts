@@ -7,6 +7,7 @@ import {
   HISTORY_VARIABLE,
   PROGRAM_VARIABLE,
   RESTART_VARIABLE,
+  TOOL_VARIABLE,
 } from "../../base/embedding.ts";
 import { executablePath, startFailureText } from "./executable-path.ts";
 import { inheritedEnvironment } from "./member-environment.ts";
@@ -20,6 +21,8 @@ export interface ProcessOptions {
   readonly isRestart?: boolean;
   /** See `HISTORY_VARIABLE`. */
   readonly historyMs?: number;
+  /** See `StartRequest`. */
+  readonly tool?: readonly string[];
   /** Is told of the process while it runs. */
   readonly keeper?: { add(pid: number): void; remove(pid?: number): void };
 }
@@ -29,7 +32,7 @@ export class MemberProcess extends MemberRun {
 
   constructor(
     options: RunOptions,
-    { embedding = "started", isRestart, historyMs, keeper }: ProcessOptions = {},
+    { embedding = "started", isRestart, historyMs, tool, keeper }: ProcessOptions = {},
   ) {
     super(options);
     const isShared = embedding === "shared";
@@ -38,8 +41,9 @@ export class MemberProcess extends MemberRun {
     env[PROGRAM_VARIABLE] = String(process.pid);
     if (isRestart) env[RESTART_VARIABLE] = "1";
     if (Number.isFinite(historyMs)) env[HISTORY_VARIABLE] = String(historyMs);
-    const path = executablePath();
-    const child = spawn(path, ["server", ...argumentsOf(options.flags)], {
+    if (tool !== undefined) env[TOOL_VARIABLE] = "1";
+    const [path = executablePath(), ...words] = tool ?? [];
+    const child = spawn(path, [...words, "server", ...argumentsOf(options.flags)], {
       argv0: "cairn", // in a release archive, the file has the name of another program
       // Ctrl-C signals the whole process group, but the program may need its member to shut down.
       detached: process.platform !== "win32",

@@ -32,6 +32,8 @@ export interface StartRequest {
   readonly isRestart: boolean;
   /** The history that this program wants. */
   readonly historyMs: number;
+  /** If the request comes from `cairn ctl`, its executable and first arguments. It creates no store either. */
+  readonly tool?: readonly string[];
 }
 
 export interface StoreParts {

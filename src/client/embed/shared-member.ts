@@ -20,7 +20,13 @@ import { MemberProcess } from "./member-process.ts";
 import { runOptionsOf } from "./member-settings.ts";
 import type { StartRequest, StoreMember } from "./open-store.ts";
 import { historyLine, OtherPrograms } from "./other-programs.ts";
-import { hasSocket, isWritable, prepareSocket, socketPathsOf } from "./socket-path.ts";
+import {
+  hasSocket,
+  isWritable,
+  newClientUrl,
+  prepareSocket,
+  socketPathsOf,
+} from "./socket-path.ts";
 
 /** A start is repeated if its member is killed, or if another member is just starting or exiting. */
 const STARTS_MAX = 20;
@@ -32,7 +38,7 @@ export async function attachSharedMember(
   directory: string,
   request: StartRequest,
 ): Promise<StoreMember | null> {
-  const { isRestart, historyMs } = request;
+  const { isRestart, tool } = request;
   const slow = clock.setTimer(SLOW_START_MS, () =>
     warnOnce(`still waiting for the member of ${directory}, which is starting or is suspended`),
   );
@@ -41,10 +47,10 @@ export async function attachSharedMember(
     let lastOutcome = "";
     for (let starts = 0; starts < STARTS_MAX; starts++) {
       if (isRestart) checkStoreExists(directory);
-      else createDurably(directory);
+      else if (tool === undefined) createDurably(directory);
       const paths = socketPathsOf(directory, identityOf(directory));
       for (const path of paths.filter(hasSocket)) {
-        const member = await attach(directory, path, historyMs);
+        const member = await attach(directory, path, request);
         if (member !== null) return member;
       }
       checkOwner(directory);
@@ -64,7 +70,7 @@ export async function attachSharedMember(
 
 /** Returns a description of the outcome. Throws if another attempt would fail too. */
 async function start(directory: string, path: string, request: StartRequest): Promise<string> {
-  const installed = installedVersion();
+  const installed = request.tool === undefined ? installedVersion() : CAIRN_VERSION;
   if (installed !== CAIRN_VERSION) {
     throw new MemberError(
       `this program has loaded cairn-kv ${CAIRN_VERSION}, but ${installed} is installed now. ` +
@@ -72,7 +78,7 @@ async function start(directory: string, path: string, request: StartRequest): Pr
     );
   }
   // The warnings arrive through the control socket.
-  const options = runOptionsOf({ dataDir: directory, onLog: () => {} }, `unix://${path}`);
+  const options = runOptionsOf({ dataDir: directory, onLog: () => {} }, newClientUrl(path));
   const member = new MemberProcess(options, { ...request, embedding: "shared" });
   member.unref();
   try {
@@ -97,22 +103,31 @@ function checkOwner(directory: string): void {
 }
 
 /** Resolves with null if no member is listening, or if it exits before it is ready. */
-function attach(directory: string, path: string, historyMs: number): Promise<StoreMember | null> {
+function attach(
+  directory: string,
+  path: string,
+  request: StartRequest,
+): Promise<StoreMember | null> {
+  const { historyMs, tool } = request;
   return new Promise((resolve, reject) => {
     const socket = connect({ path: path + CONTROL_SUFFIX }, () =>
-      socket.write(`${CAIRN_VERSION}\n${historyLine(historyMs)}`),
+      socket.write(
+        tool ? `${CONTROL_LINES.tool}\n` : `${CAIRN_VERSION}\n${historyLine(historyMs)}`,
+      ),
     );
     socket.unref();
     const printWarning = warningPrinter();
     const others = new OtherPrograms(socket, historyMs);
-    let onLine = (version: string): void => {
+    const onUrl = (url: string): void => {
       onLine = (line) => {
         if (!others.receive(line)) printWarning(line);
       };
-      if (version === CAIRN_VERSION) {
-        resolve({ ...attachedMember(directory, path, socket), others });
-        return;
-      }
+      resolve({ ...attachedMember(directory, url, socket, tool !== undefined), others });
+    };
+    let onLine = (version: string): void => {
+      if (tool !== undefined && /^0\.[5-7]\./.test(version)) resolve(earlierMember(path));
+      onLine = onUrl;
+      if (version === CAIRN_VERSION || tool !== undefined) return;
       socket.destroy();
       const text = `a program with cairn-kv ${version} has it open, but this one has ${CAIRN_VERSION}`;
       reject(new MemberError(`${text}. Only programs with the same version can share a directory`));
@@ -125,11 +140,22 @@ function attach(directory: string, path: string, historyMs: number): Promise<Sto
   });
 }
 
-function attachedMember(directory: string, path: string, socket: Socket): StoreMember {
+/** Up to 0.7.0, a member has the same URL in every run, and `cairn ctl` cannot keep it running. */
+function earlierMember(path: string): StoreMember {
+  const { signal } = new AbortController();
+  return { url: `unix://${path}`, signal, awaitsReturn: () => true, release: async () => {} };
+}
+
+function attachedMember(
+  directory: string,
+  url: string,
+  socket: Socket,
+  isTool: boolean,
+): StoreMember {
   const exit = new AbortController();
   let isReleased = false;
   const onExit = (): void => {
-    if (!isReleased && !exit.signal.aborted) {
+    if (!isTool && !isReleased && !exit.signal.aborted) {
       warnOnce(`the member of ${directory} has exited; the next call restarts it`);
     }
     exit.abort(new MemberError("the member has exited"));
@@ -137,7 +163,7 @@ function attachedMember(directory: string, path: string, socket: Socket): StoreM
   const closed = new Promise<void>((resolve) => socket.on("close", () => resolve(onExit())));
   const hasSameStore = rememberStore(directory);
   return {
-    url: `unix://${path}`,
+    url,
     signal: exit.signal,
     hasSameStore,
     awaitsReturn: () => true,

@@ -3,7 +3,7 @@
  * because the path of a socket is limited to about 100 bytes, and because file watchers, copy tools and some file
  * systems fail on sockets.
  */
-import { createHash } from "node:crypto";
+import { createHash, randomBytes } from "node:crypto";
 import { accessSync, chmodSync, constants, existsSync, lstatSync, mkdirSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join, resolve } from "node:path";
@@ -38,6 +38,16 @@ export function socketPathsOf(
   return [...new Set(paths), join(directory, OWN_SOCKETS, "member")].filter(
     (path) => Buffer.byteLength(path + CONTROL_SUFFIX) <= PATH_BYTES_MAX,
   );
+}
+
+/** Returns the URL for one run of the member at this path. */
+export function newClientUrl(path: string): string {
+  return `unix://${path}-${randomBytes(5).toString("base64url")}`;
+}
+
+/** Returns whether a URL has the form that the member of a directory publishes, in this or an earlier release. */
+export function isStoreUrl(url: string): boolean {
+  return /^unix:\/\/.*\/(?:cairn-kv-\d+\/[\da-f]{24}|\.sockets\/member)(?:-[\w-]{7})?$/.test(url);
 }
 
 /** Returns whether a member has created its socket at this path, in a directory that can be trusted. */

@@ -255,7 +255,7 @@ const UNSENT_RESPONSE = "grpc: trying to send message larger than max";
 const TXN_LIMIT =
   "; by default, the limit is 128 writes and 128 conditions or reads. " +
   'To raise it, run "cairn ctl --endpoints URL config set max-txn-ops N". ' +
-  "An opened directory has its URL in the file member/endpoint";
+  "For an opened directory, pass its path as the URL, such as ./store";
 
 const RETENTION_HINT =
   '; it may precede a restore or the retention (the option "history" of open, or auto-compaction-retention)';

@@ -46,6 +46,8 @@ const RESTART_HISTORY_MS = 60_000;
 const PENDING_MS_MAX = 60_000;
 
 export class AutoCompactor {
+  /** Returns whether all history must be kept for now, whatever the retention. */
+  isSuspended = (): boolean => false;
   readonly #parts: AutoCompactorParts;
   #retention: Retention;
   #samples: number[] = [];
@@ -202,6 +204,7 @@ export class AutoCompactor {
   /** Returns whether it proposed a compaction. */
   #compact(revision: number): boolean {
     const { logger, proposer, node, clock, store, pendingHistoryMs = 0 } = this.#parts;
+    if (this.isSuspended()) return false;
     if (clock.monotonicMs() < this.#pendingUntilMs) {
       revision = Math.min(revision, this.#revisionAgo(pendingHistoryMs));
       if (revision <= store.compactRevision()) return false;

@@ -1,5 +1,5 @@
 /** Decides for how long a starting member waits for its data directory, and what it reports. */
-import { isOpened } from "../../base/embedding.ts";
+import { ENDPOINT_FILE, isOpened } from "../../base/embedding.ts";
 import { otherOwnerMessage } from "../../base/member-paths.ts";
 import { DiskError } from "../../io/index.ts";
 import type { BootstrapOptions } from "./bootstrap-options.ts";
@@ -32,10 +32,12 @@ export function takeForMember(
 ): TakenDirectory {
   const { disk, clock, logger, dataDirectory, lockObserver: owner } = options;
   let warnedMs = clock.monotonicMs();
+  let excusedMs = 0;
   const onConflict = (conflict: Conflict, waitedMs: number): void => {
     if (conflict === "owner") throw new StartProblem(otherOwnerMessage(dataDirectory));
     if (conflict === "database") {
-      onDatabaseLocked(options, databasePath!, waitedMs);
+      if (isHeldForTool(options)) excusedMs = waitedMs;
+      onDatabaseLocked(options, databasePath!, waitedMs - excusedMs);
       if (clock.monotonicMs() - warnedMs < WARNING_INTERVAL_MS) return;
       warnedMs = clock.monotonicMs();
       logger.warn("db file is flocked by another process, or taking too long", {
@@ -64,6 +66,19 @@ export function takeForMember(
       `cannot lock the ${subject}: ${error.message}. Without a lock, a second member could ` +
         "overwrite the data. Use a file system that supports locks, or --in-memory",
     );
+  }
+}
+
+/** A program that has another /tmp cannot share the member of a backup, so it waits for its end. */
+function isHeldForTool({ disk, dataDirectory, embedding }: LockOptions): boolean {
+  if (!isOpened(embedding)) return false;
+  try {
+    const file = disk.open(`${dataDirectory}/${ENDPOINT_FILE}`, { readOnly: true });
+    const isEmpty = file.sizeBytes() === 0;
+    file.close();
+    return isEmpty;
+  } catch {
+    return false;
   }
 }
 

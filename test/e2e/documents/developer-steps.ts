@@ -76,7 +76,7 @@ export const DEVELOPER_PAGES: Pages = {
   },
   "docs/guides/embedding.md": {
     steps: {
-      "node_modules/.bin/cairn": { elsewhere: "test/e2e/client/open.test.ts does the same" },
+      "node_modules/.bin/cairn": { elsewhere: "test/e2e/client/open-ctl.test.ts does the same" },
     },
   },
   "docs/guides/http.md": {

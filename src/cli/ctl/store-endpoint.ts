@@ -1,0 +1,59 @@
+/** Endpoints that stand for an embedded store: its directory, or the address that its member has published. */
+import { once } from "node:events";
+import { connect } from "node:net";
+import { ExitCode, ExitError, type FlagSet } from "../args/index.ts";
+import { ownProgram } from "../own-program.ts";
+
+/** No address has a slash before its first colon. */
+const DIRECTORY = /^(?:\.\.?$|[^:]*\/)/;
+/** Maximum time for the start of a member, unless --command-timeout is set. */
+const START_MS_MAX = 300_000;
+
+export interface StoreAccess {
+  readonly url: string;
+  /** Aborts when the member has exited. */
+  readonly signal: AbortSignal;
+  /** Stops the member, unless a program uses it. */
+  release(): Promise<void>;
+}
+
+/** Returns null unless the endpoint is a directory. Throws if it stands for a store that cannot be reached. */
+export async function reachStore(
+  endpoints: readonly string[],
+  flags: FlagSet,
+): Promise<StoreAccess | null> {
+  const [first = ""] = endpoints;
+  const hasDirectory = endpoints.some((endpoint) => DIRECTORY.test(endpoint));
+  if (hasDirectory && endpoints.length > 1) {
+    throw new ExitError(
+      ExitCode.badArguments,
+      "the directory of a store must be the only endpoint",
+    );
+  }
+  if (!hasDirectory && !first.startsWith("unix:")) return null;
+  const { attachTool, isStoreUrl } = await import("../../client/embed/tool.ts");
+  const timeoutMs = flags.changed("command-timeout")
+    ? flags.number("command-timeout")
+    : START_MS_MAX;
+  try {
+    if (hasDirectory) return await attachTool(first, ownProgram(), timeoutMs);
+    if (isStoreUrl(first)) await checkListening(first);
+    return null;
+  } catch (error) {
+    throw new ExitError(ExitCode.badConnection, (error as Error).message);
+  }
+}
+
+async function checkListening(url: string): Promise<void> {
+  const socket = connect({ path: url.slice("unix://".length) });
+  try {
+    await once(socket, "connect");
+  } catch (error) {
+    throw new Error(
+      `no member listens at ${url} (${(error as NodeJS.ErrnoException).code}). ` +
+        "Pass the store's directory instead, as in --endpoints ./store",
+    );
+  } finally {
+    socket.destroy();
+  }
+}

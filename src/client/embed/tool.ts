@@ -1,0 +1,45 @@
+/** Lets `cairn ctl` use a directory of `open`, as one more program that shares its member. */
+import { existsSync, realpathSync, statSync } from "node:fs";
+import { ENDPOINT_FILE } from "../../base/embedding.ts";
+import { memberPaths } from "../../base/member-paths.ts";
+import { RUNS_FILE } from "../../base/member-runs.ts";
+import { keepAliveDuring } from "./clock.ts";
+import { hasStore } from "./directory-identity.ts";
+import { MemberError } from "./member-error.ts";
+import { OpenLimits } from "./open-limits.ts";
+import type { StoreMember } from "./open-store.ts";
+import { attachSharedMember } from "./shared-member.ts";
+
+export { isStoreUrl } from "./socket-path.ts";
+
+/** Attaches to the member of a directory, or starts one with the command `tool`. Throws if it cannot. */
+export async function attachTool(
+  path: string,
+  tool: readonly string[],
+  timeoutMs: number,
+): Promise<Pick<StoreMember, "url" | "signal" | "release">> {
+  if (process.platform === "win32") throw new MemberError("Windows cannot share a directory");
+  checkStore(path);
+  const request = { isRestart: false, historyMs: Number.POSITIVE_INFINITY, tool };
+  const attached = attachSharedMember(realpathSync.native(path), request);
+  await new OpenLimits({ timeout: timeoutMs }).wait(attached);
+  const member = await attached;
+  if (member === null) throw new MemberError(`neither /tmp nor ${path} can hold a socket`);
+  return { ...member, release: () => keepAliveDuring(member.release()) };
+}
+
+function checkStore(path: string): void {
+  const { memberDirectory, walDirectory } = memberPaths(path, "");
+  const owner = statSync(existsSync(memberDirectory) ? memberDirectory : path).uid;
+  if (owner !== process.geteuid!()) {
+    throw new MemberError(`${path} belongs to user ${owner}; run the command as that user`);
+  }
+  if (!hasStore(path)) throw new MemberError(`${path} does not contain a store`);
+  // A restored snapshot has no lock before its first start.
+  const wasOpened = [RUNS_FILE, ENDPOINT_FILE].some((name) => existsSync(`${path}/${name}`));
+  if (wasOpened || !existsSync(`${walDirectory}/lock`)) return;
+  // Without the flags of its own member, it would get another quota and bypass its archive.
+  throw new MemberError(
+    `${path} belongs to "cairn server" or startMember, not to open(); pass that member's address`,
+  );
+}

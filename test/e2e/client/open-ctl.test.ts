@@ -1,0 +1,120 @@
+// `cairn ctl` with the directory of an embedded store, or with the address that its member has published.
+import { afterAll, beforeAll, expect, spyOn, test } from "bun:test";
+import {
+  chownSync,
+  cpSync,
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+} from "node:fs";
+import { basename, dirname, join } from "node:path";
+import { startMember } from "../../../src/client/embed/index.ts";
+import { open } from "../../../src/client/embed/main.ts";
+import { cairnCommand } from "../../support/cairn-command.ts";
+import { describeLong } from "../../support/long-test.ts";
+import { until } from "../../support/until.ts";
+import { createProject, membersOf } from "../../support/user-project.ts";
+
+let project;
+let warn;
+const spawnCtl = (endpoint, ...words) =>
+  Bun.spawn([...cairnCommand("ctl"), "--endpoints", endpoint, ...words], {
+    cwd: project,
+    stderr: "pipe",
+  });
+const outcomeOf = async (child) => {
+  const [output, errors] = await Promise.all([child.stdout.text(), child.stderr.text()]);
+  return { status: await child.exited, output, errors };
+};
+const ctl = (...words) => outcomeOf(spawnCtl(...words));
+const endpointPath = (store) => join(store, "member", "endpoint");
+const endpointOf = (store) => readFileSync(endpointPath(store), "utf8").trim();
+const failure = (text) => ({ status: 2, output: "", errors: expect.stringContaining(text) });
+
+async function closedStore(name, options) {
+  await using kv = await open(join(project, name), options);
+  await kv.put("a", "1");
+  await kv.put("a", "2");
+  return join(project, name);
+}
+
+describeLong("cairn ctl and an embedded store", () => {
+  beforeAll(async () => {
+    project = await createProject();
+    warn = spyOn(console, "warn").mockImplementation(() => {});
+  });
+  afterAll(() => {
+    warn.mockRestore();
+    rmSync(project, { recursive: true });
+  });
+
+  test("a closed store is saved, and restoring its copy leaves the open original alone", async () => {
+    const store = await closedStore("original");
+    expect(existsSync(endpointPath(store))).toBe(false);
+    expect((await ctl("./original", "snapshot", "save", "backup.db")).status).toBe(0);
+    expect([membersOf(store), existsSync(endpointPath(store))]).toEqual([[], false]);
+    await using kv = await open(store);
+    await kv.put("a", "3");
+    cpSync(store, join(project, "copy"), { recursive: true });
+    const restore = ["restore", "--snapshot", "backup.db", "--yes"];
+    expect((await ctl(`../${basename(project)}/copy`, ...restore)).status).toBe(0);
+    expect((await ctl("./copy", "get", "a")).output).toBe("a\n2\n");
+    expect(String(await kv.get("a"))).toBe("3");
+    expect((await ctl(store, ...restore)).status).toBe(0);
+    expect(String(await kv.get("a"))).toBe("2");
+  });
+
+  test("the address of a killed member fails at once, also after the next start", async () => {
+    const store = join(project, "killed");
+    await using kv = await open(store, { timeout: "1m" });
+    const url = endpointOf(store);
+    process.kill(membersOf(store)[0], "SIGKILL");
+    await until(() => membersOf(store).length === 0);
+    expect(await ctl(url, "snapshot", "save", "none.db")).toEqual(failure("no member listens"));
+    await kv.put("a", "1");
+    expect(await ctl(url, "del", "a")).toEqual(failure("no member listens"));
+    const path = url.slice("unix://".length);
+    expect(readdirSync(dirname(path))).not.toContain(basename(path));
+    // Up to 0.7.0, every run has published this address, so older copies contain it.
+    expect(await ctl(url.slice(0, -8), "del", "a")).toEqual(failure("no member listens"));
+    expect((await ctl(endpointOf(store), "get", "a")).output).toBe("a\n1\n");
+  });
+
+  test("a command keeps overdue history, shares its member with a program, and ends with it", async () => {
+    const store = await closedStore("history", { history: "1s" });
+    const overdueMs = Date.now() + 4000;
+    await until(() => Date.now() > overdueMs);
+    const watch = spawnCtl(store, "watch", "a", "--rev=2");
+    const reader = watch.stdout.getReader();
+    expect(Buffer.from((await reader.read()).value).toString()).toStartWith("PUT\na\n1\n");
+    reader.releaseLock();
+    expect(endpointOf(store)).toBe("");
+    const members = membersOf(store);
+    const kv = await open(store, { history: "1h" });
+    expect(String(await kv.get("a", { at: 2 }))).toBe("1");
+    await kv.close();
+    expect(membersOf(store)).toEqual(members);
+    process.kill(members[0], "SIGKILL");
+    expect(await watch.stderr.text()).toContain("the store's member has exited");
+    expect(await watch.exited).not.toBe(0);
+  });
+
+  test("a directory without a store of open is rejected, and nothing is created", async () => {
+    mkdirSync(join(project, "empty"));
+    await (await startMember({ dataDir: join(project, "server") })).stop();
+    expect(await ctl("./missing", "put", "a", "1")).toEqual(failure("no such file"));
+    expect(await ctl("./empty", "put", "a", "1")).toEqual(failure("does not contain a store"));
+    expect(await ctl("./server", "put", "a", "1")).toEqual(failure("not to open()"));
+    expect((await ctl("./empty,127.0.0.1:1", "get", "a")).errors).toContain("the only endpoint");
+    expect(existsSync(join(project, "missing"))).toBe(false);
+    expect(readdirSync(join(project, "empty"))).toEqual([]);
+    if (process.geteuid() !== 0) return;
+    const store = await closedStore("foreign");
+    const runs = readFileSync(join(store, "member", "runs"));
+    chownSync(join(store, "member"), 1234, 1234);
+    expect(await ctl(store, "get", "a")).toEqual(failure("belongs to user 1234"));
+    expect(readFileSync(join(store, "member", "runs"))).toEqual(runs);
+  });
+});
