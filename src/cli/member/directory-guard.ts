@@ -12,6 +12,10 @@ import { hasProgram, hasProgramExited } from "./program-signals.ts";
 import { EXIT_FAILED, EXIT_OK } from "./refuse.ts";
 
 const CHECK_MS = 1000;
+const REMOVED_MESSAGE =
+  "another program has removed or moved the files of this member, whose data is lost when it " +
+  "stops. Do not restart it; first run: cairn ctl snapshot save FILE. Then move the files back, " +
+  "replace the member, or restore that snapshot if it is the only member";
 
 export class DirectoryGuard implements WriteObserver {
   readonly owner: OwnerRecord;
@@ -54,7 +58,12 @@ export class DirectoryGuard implements WriteObserver {
       this.#files.watchForRemoval();
       if (![databasePath, walDirectory].every(existsSync)) process.exit(EXIT_OK);
     }
-    poll(clock, CHECK_MS, () => this.#files.checkInBackground());
+    let wasRemoved = false;
+    poll(clock, CHECK_MS, async () => {
+      const path = await this.#files.checkInBackground();
+      if (path !== null && !wasRemoved && !hasProgram) log.error(REMOVED_MESSAGE, { path });
+      wasRemoved = path !== null;
+    });
     process.on("exit", () => this.owner.release());
   }
 

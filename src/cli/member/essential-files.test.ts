@@ -40,8 +40,9 @@ test("the member itself may replace its database and move its directory", async 
 
 test("nothing is created in a store that is being removed", async () => {
   const { directory, database, files, disk } = member();
+  expect(await files.checkInBackground()).toBeNull();
   fs.rmSync(database);
-  await files.checkInBackground();
+  expect(await files.checkInBackground()).toBe(database);
   expect(() => disk.open(`${directory}/new`, { create: true })).toThrow("has removed");
   expect(() => disk.makeDirectory(`${directory}/new`)).toThrow("has removed");
   expect(disk.list(directory)).toEqual(["log", "other"]);

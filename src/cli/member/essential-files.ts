@@ -51,14 +51,21 @@ export class EssentialFiles {
     }
   }
 
-  /** Looks for replaced files on another thread. After a mere removal, the member can still serve a snapshot. */
-  async checkInBackground(): Promise<void> {
+  /**
+   * Looks for replaced files on another thread, and returns the path of a removed file or null. After a mere removal,
+   * the member can still serve a snapshot.
+   */
+  async checkInBackground(): Promise<string | null> {
+    let removed: string | null = null;
     for (const [path, known] of this.#identities) {
       if (known === null) continue;
-      const stats = await promises.stat(path, { bigint: true }).catch(() => null);
-      // The member itself may have replaced the file in the meantime.
-      if (stats !== null && identityOf(stats) !== known) this.#verify(path);
+      const found = await promises
+        .stat(path, { bigint: true })
+        .then(identityOf, ({ code }: NodeJS.ErrnoException) => (code === "ENOENT" ? null : known));
+      // The member itself may have replaced or moved the file in the meantime.
+      if (found !== known && !this.#verify(path)) removed ??= path;
     }
+    return removed;
   }
 
   /** Returns false if the file was removed, and ends the process if it was replaced. */

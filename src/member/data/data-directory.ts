@@ -3,7 +3,7 @@
  * permissions.
  */
 import { existsSync, readdirSync, rmSync, statSync } from "node:fs";
-import { join } from "node:path";
+import { join, resolve } from "node:path";
 import { fileErrorText } from "../../base/file-error-text.ts";
 import {
   FORMER_MEMBER,
@@ -17,6 +17,8 @@ import { ConfigProblem } from "../settings/config-problem.ts";
 import { misplacedMember } from "./misplaced-member.ts";
 import { finishMemberMove } from "./move-member.ts";
 
+/** Deletes /var/lib/etcd when Debian's etcd is purged, even if it was removed long before. */
+const DEBIAN_PURGE_SCRIPT = "/var/lib/dpkg/info/etcd-server.postrm";
 const PRIVATE_MODE = 0o700;
 const PERMISSION_BITS = 0o777;
 const EXPECTED = new Set([
@@ -37,6 +39,13 @@ export function prepareDataDirectory(
 ): ConfigProblem | null {
   const kind = existsSync(join(path, "member")) ? "member" : "empty";
   log.info("Initialize and start etcd server", { "data-dir": path, "dir-type": kind });
+  if (`${resolve(path)}/`.startsWith("/var/lib/etcd/") && existsSync(DEBIAN_PURGE_SCRIPT)) {
+    log.warn(
+      "a purge of the package etcd-server would delete this member's data. Replace that package " +
+        "with cairn's, as described in docs/guides/migrating-from-etcd.md",
+      { "data-dir": path },
+    );
+  }
   try {
     const before = statSync(path, { throwIfNoEntry: false });
     if (before === undefined) disk.makeDirectory(path);

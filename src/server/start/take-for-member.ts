@@ -61,6 +61,12 @@ export function takeForMember(
     });
   } catch (error) {
     if (!(error instanceof DiskError && error.operation === "lock")) throw error;
+    if (error.message.includes("JIT")) {
+      throw new StartProblem(
+        `cairn requires executable memory, which this process may not have: ${error.message}. ` +
+          "Set MemoryDenyWriteExecute=no in its systemd unit, or allow execmem in SELinux",
+      );
+    }
     const subject = error.path === databasePath ? "data directory" : "write-ahead log";
     throw new StartProblem(
       `cannot lock the ${subject}: ${error.message}. Without a lock, a second member could ` +
