@@ -12,6 +12,7 @@ import {
 } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { lacks } from "../../test/support/requirements.ts";
 import { writeSystemPackages } from "./system-packages.ts";
 
 const work = mkdtempSync(join(tmpdir(), "cairn-system-packages-"));
@@ -64,6 +65,13 @@ test.skipIf(Bun.which("rpmbuild") === null)(
   },
 );
 
+function runAfterInstall(root, args) {
+  const script = readFileSync(join(import.meta.dir, "packages/after-install.sh"), "utf8");
+  const standIns = "getent() { :; }\ncommand() { false; }\n";
+  const confined = standIns + script.replace(/\/(etc|var|run)\//g, `${root}$&`);
+  expect(Bun.spawnSync(["sh", "-c", confined, "sh", ...args]).exitCode).toBe(0);
+}
+
 test.each([
   [["configure", ""], false, true],
   [["1"], false, true],
@@ -76,8 +84,20 @@ test.each([
   if (hasData) mkdirSync(join(root, "var/lib/etcd/member"), { recursive: true });
   const conf = join(root, "etc/etcd/etcd.conf");
   writeFileSync(conf, "ETCD_NAME=default");
-  const script = readFileSync(join(import.meta.dir, "packages/after-install.sh"), "utf8");
-  const confined = `getent() { :; }\n${script.replace(/\/(etc|var|run)\//g, `${root}$&`)}`;
-  expect(Bun.spawnSync(["sh", "-c", confined, "sh", ...args]).exitCode).toBe(0);
+  runAfterInstall(root, args);
   expect(readFileSync(conf, "utf8").includes("\nETCD_COMPACT_WHEN_FULL=true\n")).toBe(isOn);
 });
+
+test.skipIf(lacks("linux"))(
+  "the settings that rpm saved when etcd was removed stay in effect",
+  () => {
+    const root = mkdtempSync(join(outDirectory, "root-"));
+    const conf = join(root, "etc/etcd/etcd.conf");
+    const shipped = readFileSync(join(import.meta.dir, "packages/etcd.conf"), "utf8");
+    mkdirSync(join(root, "etc/etcd"), { recursive: true });
+    writeFileSync(conf, shipped.replace("/var/", `${root}$&`));
+    writeFileSync(`${conf}.rpmsave`, 'ETCD_DATA_DIR="/srv/$etcd"\n');
+    runAfterInstall(root, ["1"]);
+    expect(readFileSync(conf, "utf8").match(/^ETCD_.*/gm)).toEqual(['ETCD_DATA_DIR="/srv/$etcd"']);
+  },
+);

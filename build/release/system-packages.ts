@@ -62,7 +62,9 @@ function layOut(release: string, root: string): void {
   place("deploy/systemd/etcd.logrotate", "etc/logrotate.d/etcd");
   place("deploy/systemd/etcd.service", "usr/lib/systemd/system/etcd.service");
   const unit = join(root, "usr/lib/systemd/system/etcd.service");
-  writeFileSync(unit, readFileSync(unit, "utf8").replaceAll("/usr/local/bin", "/usr/bin"));
+  // Debian's settings pass flags in this variable.
+  const command = "/usr/bin/etcd $DAEMON_ARGS";
+  writeFileSync(unit, readFileSync(unit, "utf8").replace("/usr/local/bin/etcd", command));
   for (const name of ["docs", "deploy", "LICENSE", "THIRD-PARTY-NOTICES.txt"]) {
     place(name, join("usr/share/doc/cairn-kv", name));
   }
@@ -84,8 +86,8 @@ function writeDeb({ version, cpu, outDirectory }: PackageOptions, root: string, 
     Maintainer: "cairn",
     Depends: "libc6, passwd",
     Provides: "etcd, etcd-server, etcd-client",
-    Conflicts: "etcd, etcd-server, etcd-client",
-    Replaces: "etcd, etcd-server, etcd-client",
+    // before-install.sh explains why there is no conflict with etcd-server.
+    Replaces: "etcd-client",
     Section: "net",
     Priority: "optional",
     Description: SUMMARY,
@@ -94,6 +96,7 @@ function writeDeb({ version, cpu, outDirectory }: PackageOptions, root: string, 
   writeFileSync(join(control, "control"), lines.join(""));
   writeFileSync(join(control, "conffiles"), `${CONF}\n/etc/logrotate.d/etcd\n`);
   for (const [script, source] of Object.entries({
+    preinst: "before-install.sh",
     postinst: "after-install.sh",
     prerm: "before-remove.sh",
   })) {

@@ -177,6 +177,12 @@ certificates() {
 
 data=$(setting ETCD_DATA_DIR) data=${data:-/var/lib/etcd}
 wal=$(setting ETCD_WAL_DIR)
+if [ -e "$root/usr/bin/etcd" ] && [ ! -e "$root/usr/bin/cairn" ]; then
+  advice="remove its package, but do not purge it, because that deletes /var/lib/etcd on Debian"
+  grep -qs '^Description=cairn' "$root/etc/systemd/system/etcd.service" ||
+    fail "the distribution's etcd is installed, so nothing was changed. To keep its data, follow docs/guides/migrating-from-etcd.md. Otherwise, $advice"
+  say "warning: the distribution's etcd is also installed; $advice. The removal stops the member, so then run: systemctl enable --now etcd"
+fi
 is_new=yes is_rejoin=no old_data=()
 if [ "$join" = yes ]; then
   [ -z "$members" ] || fail "--join does not take a member list; it reads the members from the output of 'cairn ctl member replace'"
@@ -217,7 +223,19 @@ if [ $is_new = yes ] && [ "$secure" = yes ]; then
   done
 fi
 
+if [ -z "$root" ] && { [ $is_new = yes ] || [ $is_rejoin = yes ]; }; then
+  while read -r volume; do
+    [[ $data/ != "$volume"/* && $wal/ != "$volume"/* ]] || mountpoint -q "$volume" ||
+      fail "$volume is in /etc/fstab, but is not mounted; mount it first"
+  done < <(findmnt --fstab --list --noheadings --output TARGET || true)
+fi
+
 say "installing member $name${address:+ at $address}"
+purge_script=$root/var/lib/dpkg/info/etcd-server.postrm
+if [ -e "$purge_script" ]; then
+  rm "$purge_script"
+  say "warning: a purge of the package etcd-server would have deleted /var/lib/etcd; deleted $purge_script to prevent that"
+fi
 if [ $is_rejoin = yes ] && [ ${#old_data[@]} != 0 ]; then
   [ -n "$root" ] || systemctl stop etcd
   suffix=old-$(date +%Y%m%d-%H%M%S)-$$
@@ -242,9 +260,12 @@ if [ -e "$root/etc/passwd" ]; then
   owner=$(user | cut -d: -f3,4)
 fi
 
-# The member may not make a folder in /var/lib. The unit gives it this one.
+# The unit gives the member only directories that contain data.
 if [ $is_new = yes ] || [ $is_rejoin = yes ]; then
   [ -e "$root$data" ] || install -d -m 0700 "$root$data"
+  for path in "$data" ${wal:+"$wal"}; do
+    [ -z "$owner" ] || [ ! -e "$root$path" ] || chown "$owner" "$root$path"
+  done
 fi
 if [ $is_new = yes ]; then
   if [ "$secure" = yes ]; then

@@ -153,6 +153,7 @@ test("image and unit give a member the environment that it would give itself", (
 testWithProgram("shellcheck", "shellcheck", "shellcheck finds nothing in the scripts", () => {
   const engines = [...new Bun.Glob("test/soak/engines/**/*.sh").scanSync(root)];
   const scripts = [
+    ...new Bun.Glob("build/release/**/*.sh").scanSync(root),
     "deploy/systemd/install.sh",
     "deploy/systemd/recover.sh",
     "test/e2e/deploy/stand-ins.sh",

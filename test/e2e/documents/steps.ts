@@ -9,6 +9,7 @@ const containers = "needs a container engine";
 const archives = "needs a bucket; `test/e2e/archive` has stores of its own";
 const platforms =
   "needs an account; `test/e2e/deploy/deploy.test.ts` runs the commands of the files";
+const debian = "`test/e2e/deploy/debian-etcd.test.ts` does the same";
 const packages = "`npm run packages` does the same";
 /** The archive that the pages name, and the directory that stands in for it. */
 const BUCKET = "s3://my-bucket/etcd-prod";
@@ -122,6 +123,7 @@ const OPERATOR_PAGES: Pages = {
       "for m in m2": { elsewhere: systemd },
       "deploy/systemd/install.sh": { elsewhere: systemd },
       "export ETCDCTL_ENDPOINTS": { before: `rm -r certs${THREE_MEMBERS}` },
+      "install -d -m 700": { elsewhere: systemd },
       "docker load": { elsewhere: containers },
       "echo JOIN_SECRET": { elsewhere: "compose.test.ts runs the members of the file" },
       // The first block has made an authority.
@@ -268,6 +270,11 @@ until curl -sf localhost:2379/health >/dev/null; do sleep 0.1; done`,
     needsReference: true,
     steps: {
       systemctl: { elsewhere: systemd },
+      "apt remove": { elsewhere: debian },
+      "mv /var/lib/etcd/default": {
+        before: "mkdir /var/lib/etcd/default",
+        check: "ls /var/lib/etcd/default/member; rm -r /var/lib/etcd/default*",
+      },
       "cairn util release-etcd-files": {
         before: "kill $!; wait; member dist; etcdctl get greeting",
       },

@@ -135,7 +135,7 @@ function upgrade(): void {
     second.do("curl -sf http://127.0.0.1:2381/readyz");
   });
   checks.check("a rollback of all members, and another upgrade", () => {
-    const [previous, commit] = ["0.6.0", "f75b1bf"];
+    const [previous, commit] = ["0.7.0", "26d8b79"];
     const expectRelease = (version: string): void => {
       const curl = "curl -sf --cacert $ETCDCTL_CACERT --cert $ETCDCTL_CERT --key $ETCDCTL_KEY";
       for (const { address } of cluster) {
@@ -219,7 +219,7 @@ function otherWaysIn(release: string): void {
       "install -m 755 etcd /usr/local/bin/etcd; systemctl start etcd; ./cairn ctl put greeting hello",
     );
     fourth.do(pages.take(MIGRATING, "systemctl stop etcd"));
-    fourth.do(pages.take(MIGRATING, "systemctl start"));
+    fourth.do(pages.take(MIGRATING, "systemctl enable"));
     fourth.do(`${READY}; cairn ctl get greeting | grep hello`);
   });
   checks.check("the member stays cairn when a deployer installs etcd again", () => {
@@ -228,6 +228,11 @@ function otherWaysIn(release: string): void {
     // The following checks expect cairn under etcd's name.
     fourth.do("rm /etc/systemd/system/etcd.service.d/cairn.conf; systemctl daemon-reload");
     fourth.do("install -m 755 cairn /usr/local/bin/etcd; ln -sf etcd /usr/local/bin/cairn");
+  });
+  checks.check("a member starts for the first time in a directory of its own", () => {
+    fourth.do(pages.take(DEPLOY, "install -d -m 700"));
+    fourth.do("cp /etc/etcd/etcd.conf /opt; echo ETCD_DATA_DIR=/srv/etcd >>/etc/etcd/etcd.conf");
+    fourth.do("systemctl restart etcd; ls /srv/etcd/member; cp /opt/etcd.conf /etc/etcd");
   });
   checks.check("the commands of the archive's README", () => {
     cpSync(release, fourth.path("opt/release"), { recursive: true, verbatimSymlinks: true });
