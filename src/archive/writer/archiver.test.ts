@@ -268,6 +268,29 @@ test("a failed restore test is retried after the interval if that is shorter tha
   expect([attempts, member.archiver.proof()?.hasFailed]).toEqual([2, false]);
 });
 
+test("a member that loses and regains its leadership during a restore test completes it", async () => {
+  const fixture = new ArchiveFixture();
+  const { log } = fixture;
+  const reelected = Promise.withResolvers<void>();
+  let attempts = 0;
+  const member = new ArchivingMember(log, null, {
+    proofIntervalMs: 3_600_000,
+    restoreCopy: (timeline, { index }) =>
+      ++attempts && reelected.promise.then(() => log.restoreCopy(timeline, index)),
+  });
+  member.isLeading = true;
+  fixture.write(member);
+  await log.advance(70_000);
+  expect(attempts).toBe(1);
+  for (const isLeading of [false, true]) {
+    member.isLeading = isLeading;
+    await log.advance(3000);
+  }
+  reelected.resolve();
+  await log.advance(70_000);
+  expect([attempts, member.archiver.proof()?.hasFailed]).toEqual([1, false]);
+});
+
 test("an entry that may be a restore is archived with the revision that it produces", async () => {
   const fixture = new ArchiveFixture();
   const member = Object.assign(new ArchivingMember(fixture.log), { isLeading: true });

@@ -309,11 +309,13 @@ export class Maintenance {
       if (old !== undefined) await archive.store.remove(old.name);
     };
     const isOfCopy = this.#begun?.origin === "copy" && this.isCurrent !== true;
+    const corruption = this.#corruption;
     if (!(await this.bases.write(end, { beforeManifest: makeRoom, isOfCopy }))) return false;
     logger.info("archived the database", { timeline });
     if (timeline !== this.#deps.position()?.timeline) return false;
     this.isRestorable = true;
-    this.#corruption = null;
+    // Corruption that was found during the upload may be in the log that follows this base.
+    if (this.#corruption === corruption) this.#corruption = null;
     onChange();
     try {
       if (unusable === null) await this.#merger.merge(this.#mergeCount());

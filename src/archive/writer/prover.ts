@@ -43,17 +43,23 @@ const MISMATCH = "the restored copy differs";
 /** Errors of a test that lacked room. The kernel ends a process with SIGKILL when memory runs out. */
 const LACK_OF_RESOURCES = /not enough (memory|(disk )?space)|no space left|exited with SIGKILL/i;
 
+/** State of one period in which this member writes a timeline. A running test can outlast that period. */
+interface Tenure {
+  readonly timeline: string;
+  dueMs: number;
+  /** Null until they were read. */
+  proofs: Proofs | null;
+  begunMs: number;
+}
+
 export class Prover {
   readonly #parts: ProverParts;
   readonly #onCorrupt: (reason: string) => void;
   readonly #abort = new AbortController();
   /** End of the archived log; null while another member archives. */
   #end: Position | null = null;
-  #dueMs = 0;
+  #tenure: Tenure | null = null;
   #isRunning = false;
-  /** Null until they were read. */
-  #proofs: Proofs | null = null;
-  #begunMs = 0;
 
   /** `onCorrupt` is called if a test has failed because an object is corrupt, or the log gives another history. */
   constructor(parts: ProverParts, onCorrupt: (reason: string) => void) {
@@ -64,17 +70,14 @@ export class Prover {
   /** Called about once a second. `end` is null while this member does not archive. */
   look(end: Position | null): void {
     const { clock, proofIntervalMs } = this.#parts;
-    const isSame = end?.timeline === this.#end?.timeline;
+    if (end?.timeline !== this.#tenure?.timeline) this.#tenure = null;
     this.#end = end;
     if (proofIntervalMs === 0 || end === null) return;
     const nowMs = clock.monotonicMs();
-    if (!isSame) {
-      this.#proofs = null;
-      this.#dueMs = nowMs + FIRST_MS;
-    }
-    if (this.#isRunning || nowMs < this.#dueMs) return;
+    this.#tenure ??= { timeline: end.timeline, dueMs: nowMs + FIRST_MS, proofs: null, begunMs: 0 };
+    if (this.#isRunning || nowMs < this.#tenure.dueMs) return;
     this.#isRunning = true;
-    void this.#run(end.timeline).finally(() => {
+    void this.#run(this.#tenure).finally(() => {
       this.#isRunning = false;
     });
   }
@@ -85,39 +88,40 @@ export class Prover {
 
   /** Whether the last try failed, and the time since one did not. Null if this member does not know. */
   state(): ArchiveProof | null {
-    if (this.#end === null || this.#proofs === null) return null;
-    const { equal, newest } = this.#proofs;
-    const ageMs = this.#parts.clock.wallMs() - (equal?.wallMs ?? this.#begunMs);
+    if (!this.#tenure?.proofs) return null;
+    const { equal, newest } = this.#tenure.proofs;
+    const ageMs = this.#parts.clock.wallMs() - (equal?.wallMs ?? this.#tenure.begunMs);
     const failure = newest === equal ? null : failureOf(newest!.problem);
     return { hasFailed: failure !== null, failure, ageSeconds: Math.max(0, ageMs / 1000) };
   }
 
-  async #run(timeline: string): Promise<void> {
+  async #run(tenure: Tenure): Promise<void> {
+    const { timeline } = tenure;
     const { archive, clock, logger, proofIntervalMs } = this.#parts;
     const retryMs = Math.min(RETRY_MS, proofIntervalMs);
-    this.#dueMs = clock.monotonicMs() + retryMs;
+    tenure.dueMs = clock.monotonicMs() + retryMs;
     try {
-      if (this.#proofs === null) {
-        this.#begunMs = (await archive.timeline(timeline)).wallMs;
-        this.#proofs = await readProofs(archive, timeline);
+      if (tenure.proofs === null) {
+        tenure.begunMs = (await archive.timeline(timeline)).wallMs;
+        tenure.proofs = await readProofs(archive, timeline);
       }
-      const { newest } = this.#proofs;
+      const { newest } = tenure.proofs;
       const pauseMs = newest?.problem === "" ? proofIntervalMs : retryMs;
       // A clock may have been ahead by years.
       const leftMs = newest === null ? 0 : pauseMs - Math.abs(clock.wallMs() - newest.wallMs);
       if (leftMs > 0) {
-        this.#dueMs = clock.monotonicMs() + Math.min(leftMs, proofIntervalMs);
+        tenure.dueMs = clock.monotonicMs() + Math.min(leftMs, proofIntervalMs);
         return;
       }
       if (!(await hasDatabase(archive, timeline))) {
         // The first copy of a large database may take hours.
-        this.#dueMs = clock.monotonicMs() + FIRST_MS;
+        tenure.dueMs = clock.monotonicMs() + FIRST_MS;
         return;
       }
       const proof = await this.#prove(timeline);
       if (proof === null) return;
-      this.#proofs = await storeProof(archive, timeline, proof, this.#proofs);
-      if (proof.problem === "") this.#dueMs = clock.monotonicMs() + proofIntervalMs;
+      tenure.proofs = await storeProof(archive, timeline, proof, tenure.proofs);
+      if (proof.problem === "") tenure.dueMs = clock.monotonicMs() + proofIntervalMs;
       else await this.#reportCorruption(timeline, proof.problem);
     } catch (error) {
       if (!isArchiveError(error)) throw error;
