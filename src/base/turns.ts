@@ -18,6 +18,12 @@ export class Turns {
     this.#startWaiting();
   }
 
+  /** Removes a job, unless it has already started. */
+  withdraw(job: Job): void {
+    const index = this.#waiting.indexOf(job);
+    if (index >= 0) this.#waiting.splice(index, 1);
+  }
+
   /** Uses a loop, because thousands of jobs that end at once would overflow the stack. */
   #startWaiting(): void {
     if (this.#isStarting) return;

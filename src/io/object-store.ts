@@ -31,6 +31,8 @@ export interface StoreBackend {
   readonly url: string;
   /** Set for a file system, whose calls cannot be aborted and do not get lost. */
   readonly isLocal?: boolean;
+  /** Set for a file system whose callers must not wait forever. Other stores always have a timeout. */
+  readonly hasTimeout?: boolean;
   create(name: string, bytes: Uint8Array, attempt: StoreAttempt): Promise<boolean>;
   read(name: string, attempt: StoreAttempt): Promise<Uint8Array | null>;
   /** Returns the page that `token` names, or the first page if it is empty. */

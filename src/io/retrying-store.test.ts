@@ -114,6 +114,14 @@ test("a slow file system is neither hedged nor timed out", async () => {
   expect([await settle(store.remove("a")), attempts]).toEqual([undefined, 1]);
 });
 
+test("a member's hung file system times out early, however large the object is", async () => {
+  let attempts = 0;
+  const create = () => ++attempts && never();
+  const { store, settle, clock } = setUp({ isLocal: true, hasTimeout: true, create });
+  const error = await settle(store.create("a", new Uint8Array(4 << 20)));
+  expect([error.code, attempts, clock.monotonicMs()]).toEqual(["Timeout", 1, 10_000]);
+});
+
 test("create recognizes the object of an attempt whose response was lost", async () => {
   const inner = new FaultStore();
   const { store, settle } = setUp(inner);

@@ -38,6 +38,7 @@ interface Link {
   readonly clock: Clock;
   readonly random: Random;
   readonly isLocal: boolean;
+  readonly hasTimeout: boolean;
   hasResponded: boolean;
 }
 
@@ -50,7 +51,8 @@ export class RetryingStore implements ObjectStore {
     this.url = backend.url;
     this.#backend = backend;
     const isLocal = backend.isLocal === true;
-    this.#link = { clock, random, isLocal, hasResponded: false };
+    const hasTimeout = backend.hasTimeout ?? !isLocal;
+    this.#link = { clock, random, isLocal, hasTimeout, hasResponded: false };
   }
 
   /**
@@ -133,7 +135,7 @@ export function withRetries<Result>(
   run: () => Promise<Result>,
 ): Promise<Result> {
   return new RetriedRequest(
-    { clock, random, isLocal: true, hasResponded: false },
+    { clock, random, isLocal: true, hasTimeout: false, hasResponded: false },
     "",
     0,
     run,
@@ -169,7 +171,8 @@ class RetriedRequest<Result> {
   ) {
     this.#link = link;
     this.#label = label;
-    this.#bytes = bytes;
+    // A file system reports the size once it has opened the file, so a hung mount is noticed early.
+    this.#bytes = link.isLocal ? 0 : bytes;
     this.#bufferedMs = Math.min(bytes / BYTES_PER_MS_MIN, BUFFERED_MS_MAX);
     this.#send = send;
     this.#backoff = new Backoff(BACKOFF_MS_MIN, link.random);
@@ -245,7 +248,7 @@ class RetriedRequest<Result> {
   }
 
   #setDeadline(): void {
-    if (this.#link.isLocal) return;
+    if (!this.#link.hasTimeout) return;
     this.#deadline?.cancel();
     const leftMs = this.#deadlineMs() - this.#elapsedMs();
     this.#deadline = this.#link.clock.setTimer(leftMs, () => {
@@ -258,7 +261,7 @@ class RetriedRequest<Result> {
 
   /** Returns the time limit, counted from the start of the request. */
   #deadlineMs(): number {
-    return this.#link.isLocal ? Infinity : this.#retryMs + this.#bytes / BYTES_PER_MS_MIN;
+    return this.#link.hasTimeout ? this.#retryMs + this.#bytes / BYTES_PER_MS_MIN : Infinity;
   }
 
   #elapsedMs(): number {

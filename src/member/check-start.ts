@@ -5,7 +5,7 @@
 import { accessSync, constants, existsSync, opendirSync, statSync } from "node:fs";
 import { dirname, resolve, sep } from "node:path";
 import { fileErrorText } from "../base/file-error-text.ts";
-import { BunClock, directoryOfUrl } from "../io/bun/index.ts";
+import { BunClock, directoryOfUrl, findDirectory } from "../io/bun/index.ts";
 import { createLogger, isLogFile, type RootLogger } from "../io/bun/log/index.ts";
 import { type MemberOptions, StartProblem } from "../server/index.ts";
 import { parseInitialCluster } from "../state/cluster/index.ts";
@@ -104,11 +104,11 @@ async function archiveKeyProblem(config: Config, log: RootLogger): Promise<strin
 }
 
 /** A member without a log reads its archive before it starts. */
-function archiveDirectoryProblem(config: Config): string | undefined {
+async function archiveDirectoryProblem(config: Config): Promise<string | undefined> {
   const directory = directoryOfUrl(config.archive);
   if (directory === null || hasLog(config["wal-dir"])) return undefined;
   try {
-    opendirSync(directory).closeSync();
+    opendirSync(await findDirectory(config.archive)).closeSync();
     return undefined;
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code === "ENOENT") return undefined;

@@ -130,7 +130,7 @@ async function createEnvironment(
     },
     openArchive: async (expectedMountPoint) => {
       const { openArchiveAt } = await import("./archive/open-archive.ts");
-      const opened = await openArchiveAt(config, clock, logger, expectedMountPoint);
+      const opened = await openArchiveAt(config, clock, logger, { expectedMountPoint });
       if (typeof opened === "string") throw new StartProblem(opened);
       return opened;
     },

@@ -21,7 +21,7 @@ export async function openArchiveOf(
     "archive-key-file": file || ETCD_ARCHIVE_KEY_FILE,
     "archive-key-command": command || ETCD_ARCHIVE_KEY_COMMAND,
   };
-  const opened = await openArchiveAt(place, clock, silentLogger);
+  const opened = await openArchiveAt(place, clock, silentLogger, { isCommand: true });
   return typeof opened === "string" ? badArguments(opened) : opened;
 }
 

@@ -2,7 +2,6 @@
  * Runs a member as the process: writes its errors to the log, turns them into exit codes, stops it
  * on signals, and tells systemd when it is ready.
  */
-import { availableParallelism } from "node:os";
 import {
   EMBEDDING_VARIABLE,
   type Embedding,
@@ -10,7 +9,12 @@ import {
   RESTART_VARIABLE,
 } from "../../base/embedding.ts";
 import { NewerFormat } from "../../base/newer-format.ts";
-import { discardCompiledCode, type OwnerRecord, type WriteObserver } from "../../io/bun/index.ts";
+import {
+  discardCompiledCode,
+  type OwnerRecord,
+  shareOfThreads,
+  type WriteObserver,
+} from "../../io/bun/index.ts";
 import type { RootLogger } from "../../io/bun/log/index.ts";
 import { hostLookups } from "../../io/dns/index.ts";
 import { DiskError } from "../../io/index.ts";
@@ -57,7 +61,7 @@ export async function runMember(
   findPeers?: FindPeers,
   sharing?: Sharing,
 ): Promise<number> {
-  hostLookups.limit(lookupsAtOnceMax());
+  hostLookups.limit(shareOfThreads(1 / 4));
   let running: RunningMember | null = null;
   let loss: Error | undefined;
   const stopStart = (): Promise<void> | undefined =>
@@ -200,12 +204,4 @@ function stopWithProgram(log: RootLogger): (stopMember: () => unknown) => void {
     if (stopMember === null) delaySignals(stop);
     stopMember = next;
   };
-}
-
-/**
- * Maximum number of DNS lookups at once: a quarter of the threads for blocking work.
- */
-function lookupsAtOnceMax(): number {
-  const threads = Number(process.env.UV_THREADPOOL_SIZE) || availableParallelism();
-  return Math.max(1, Math.floor(threads / 4));
 }

@@ -23,7 +23,8 @@ export function checkDirectories(flags: Readonly<Record<string, string>>): void 
     const text = `${data} contains an archive, which only startMember({ archive }) opens`;
     report(text, isDataDirectory(data));
   }
-  if (archive !== null && isDataDirectory(archive)) {
+  // A member that has its data must start while the archive's file system hangs.
+  if (archive !== null && !(data !== null && isDataDirectory(data)) && isDataDirectory(archive)) {
     const text = `${archive} is a data directory, which only open() and startMember({ dataDir }) open`;
     report(text, isArchive(archive));
   }

@@ -13,7 +13,7 @@ import {
 } from "../running-member.ts";
 import { Sleeper } from "../self-managed/sleep.ts";
 import type { Config } from "../settings/flag-table.ts";
-import { type ArchiveMount, readArchiveMount } from "./archive-mount.ts";
+import { expectedMountPoint, rememberMountPoint } from "./archive-mount.ts";
 import { attachArchiver } from "./attach-archiver.ts";
 import { hasPossibleBacklog, markArchived } from "./backlog-file.ts";
 import { comparePlaces } from "./compare-places.ts";
@@ -33,7 +33,6 @@ export class MemberArchive {
   readonly #options: MemberOptions;
   readonly #host: MemberHost;
   #opened: OpenedArchive | undefined;
-  #mount: ArchiveMount | undefined;
   #mayHaveBacklog = false;
   #start: ArchivedStart | undefined;
 
@@ -51,10 +50,8 @@ export class MemberArchive {
 
   /** Opens the archive unless this start has already done so. Throws StartProblem. */
   async open(): Promise<ArchiveFiles> {
-    const config = this.#config;
-    const { disk, dataDirectory } = this.#options;
-    this.#mount = await readArchiveMount(disk, `${dataDirectory}/member`, config.archive);
-    this.#opened ??= await this.#environment.openArchive(this.#mount.expected);
+    const expected = expectedMountPoint(this.#options, this.#config.archive);
+    this.#opened ??= await this.#environment.openArchive(expected);
     return this.#opened.files;
   }
 
@@ -80,9 +77,9 @@ export class MemberArchive {
 
   /** Begins to archive the member that was opened after the takeover. */
   attach(running: RunningMember): RunningArchive {
-    this.#mount!.remember();
     const [config, archive, start] = [this.#config, this.files, this.#start!];
     const { log, fail, program } = this.#host;
+    rememberMountPoint(running, config.archive).catch(fail);
     const { member } = running;
     const { clock, disk, dataDirectory, memoryLimitBytes } = member.options;
     const canRestore = canRestoreCopy(config, program);

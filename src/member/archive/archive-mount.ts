@@ -3,36 +3,33 @@
  * sees an outage of the store, instead of an empty archive that it would fill on the local disk.
  */
 import * as z from "zod/mini";
-import { directoryOfUrl, mountPointOf } from "../../io/bun/index.ts";
-import type { Disk } from "../../io/index.ts";
+import { directoryOfUrl, findMountPoint, isAddedMount } from "../../io/bun/index.ts";
+import type { MemberOptions } from "../../server/index.ts";
 import { readJsonFile, writeJsonFile } from "../data/json-file.ts";
+import type { RunningMember } from "../running-member.ts";
 
 const FILE = "archive-mount.json";
 const FORM = z.object({ archive: z.string(), mountPoint: z.string() });
 
-export interface ArchiveMount {
-  /** Mount point at an earlier start with the same address; undefined if there was none. */
-  readonly expected: string | undefined;
-  /** Records the mount point, unless one is expected. The member's directory must exist. */
-  remember(): void;
+/** Returns the mount point at an earlier start with the same address, or undefined if there was none. */
+export function expectedMountPoint(
+  { disk, dataDirectory }: MemberOptions,
+  archive: string,
+): string | undefined {
+  if (directoryOfUrl(archive) === null) return undefined;
+  const stored = readJsonFile(disk, `${dataDirectory}/member`, FILE, FORM);
+  return stored?.archive === archive ? stored.mountPoint : undefined;
 }
 
-export async function readArchiveMount(
-  disk: Disk,
-  memberDirectory: string,
-  archive: string,
-): Promise<ArchiveMount> {
-  const directory = directoryOfUrl(archive);
-  if (directory === null) return { expected: undefined, remember: () => {} };
-  const stored = readJsonFile(disk, memberDirectory, FILE, FORM);
-  const expected = stored?.archive === archive ? stored.mountPoint : undefined;
-  const mountPoint = await mountPointOf(directory);
-  // A mount point further out means that the file system is missing, and one further in that it was added.
-  const isNew = expected === undefined || mountPoint.length > expected.length;
-  return {
-    expected: isNew ? undefined : expected,
-    remember() {
-      if (isNew) writeJsonFile(disk, memberDirectory, FILE, { archive, mountPoint });
-    },
-  };
+/** Records a new mount point once the file system responds. If the member ends first, the next start does so. */
+export async function rememberMountPoint(running: RunningMember, archive: string): Promise<void> {
+  if (directoryOfUrl(archive) === null) return;
+  const ended = new AbortController();
+  void running.ended.then(() => ended.abort());
+  const mountPoint = await findMountPoint(archive, ended.signal).catch(() => null);
+  if (mountPoint === null || running.isStopping) return;
+  const { options } = running.member;
+  const expected = expectedMountPoint(options, archive);
+  if (expected !== undefined && !isAddedMount(mountPoint, expected)) return;
+  writeJsonFile(options.disk, `${options.dataDirectory}/member`, FILE, { archive, mountPoint });
 }

@@ -2,6 +2,9 @@
 import { ArchiveFiles, EncryptedStore } from "../../archive/index.ts";
 import {
   BunRandom,
+  DirectoryStore,
+  directoryOfUrl,
+  findDirectory,
   KeyList,
   keySourceOf,
   newBunDigest,
@@ -25,20 +28,24 @@ export interface OpenedArchive {
   readonly keyId: string | null;
 }
 
+interface ArchiveUse {
+  readonly expectedMountPoint?: string | undefined;
+  /** Whether to wait for a directory for as long as it takes, which a member must not do. */
+  readonly isCommand?: boolean;
+}
+
 /** Returns a text that says which flag is wrong, and why. */
 export async function openArchiveAt(
   place: ArchivePlace,
   clock: Clock,
   logger: Logger,
-  expectedMountPoint?: string,
+  { expectedMountPoint, isCommand = false }: ArchiveUse = {},
 ): Promise<OpenedArchive | string> {
-  const plain = openObjectStore(
-    place.archive,
-    place["archive-endpoint"],
-    undefined,
-    expectedMountPoint,
-    logger,
-  );
+  const { archive: url, "archive-endpoint": endpoint } = place;
+  const plain =
+    isCommand && directoryOfUrl(url) !== null
+      ? await findDirectory(url).then((directory) => new DirectoryStore(directory), String)
+      : openObjectStore(url, endpoint, undefined, expectedMountPoint, logger);
   if (typeof plain === "string") return plain;
   const source = keySourceOf(place["archive-key-file"], place["archive-key-command"]);
   if (typeof source === "string") return source;

@@ -38,8 +38,13 @@ export class ArchiveReader {
     if (config.archive === "") return null;
     const nowMs = clock.monotonicMs();
     if (this.#overview === null || nowMs - this.#readMs >= KEPT_MS) {
-      this.#readMs = nowMs;
-      this.#overview = this.#read().catch(problemOf);
+      // Later callers share an unfinished read, however long it takes.
+      this.#readMs = Number.POSITIVE_INFINITY;
+      this.#overview = this.#read()
+        .catch(problemOf)
+        .finally(() => {
+          this.#readMs = nowMs;
+        });
     }
     return this.#overview;
   }

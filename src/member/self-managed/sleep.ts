@@ -13,6 +13,7 @@ import {
   writeStop,
 } from "../../archive/index.ts";
 import { memberPaths } from "../../base/member-paths.ts";
+import { directoryOfUrl } from "../../io/bun/index.ts";
 import { Backoff, pause } from "../../io/index.ts";
 import type { StopRecord } from "../../self-managed/index.ts";
 import type { Member, MemberOptions } from "../../server/index.ts";
@@ -121,7 +122,9 @@ export async function resumeAfterStop(
 ): Promise<string | null> {
   const { disk, dataDirectory, logger } = options;
   const { record, url = archive.store.url } = readStopFile(options)!;
-  if (url !== archive.store.url) warnOfMovedArchive(options, url);
+  // Release 0.7.0 and earlier stored a decoded URL.
+  const isSame = [archive.store.url, `file://${directoryOfUrl(archive.store.url)}`].includes(url);
+  if (!isSame) warnOfMovedArchive(options, url);
   const { memberDirectory } = memberPaths(dataDirectory, "");
   logger.info(
     "clearing the record of the last clean stop; the archive must be reachable for this step",

@@ -20,13 +20,6 @@ function unusedFlagWarnings(config: Config): string[] {
 function placeWarnings(config: Config): string[] {
   const warnings: string[] = [];
   const directory = directoryOfUrl(config.archive);
-  if (
-    /%[\da-f]{2}/i.test(config.archive) &&
-    directory !== null &&
-    config.archive.includes(directory)
-  ) {
-    warnings.push(`--archive is not percent-decoded, because the directory ${directory} exists`);
-  }
   if (directory !== null && config["archive-endpoint"] !== "") {
     warnings.push("--archive-endpoint has no effect with a file:// archive");
   }

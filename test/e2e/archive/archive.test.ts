@@ -6,15 +6,17 @@ import {
   cpSync,
   existsSync,
   readdirSync,
+  readFileSync,
   rmSync,
   truncateSync,
   writeFileSync,
 } from "node:fs";
 import { join } from "node:path";
 import { cairnCommand } from "../../support/cairn-command.ts";
-import { WAIT_MS } from "../../support/limits.ts";
-import { concurrentLongTest } from "../../support/long-test.ts";
-import { freePort } from "../../support/reference-etcd.ts";
+import { TEST_MS, WAIT_MS } from "../../support/limits.ts";
+import { concurrentLongTest, hasLongTests } from "../../support/long-test.ts";
+import { MemberProcess } from "../../support/member-process.ts";
+import { freePort, serverCommand } from "../../support/reference-etcd.ts";
 import { type Ended, runProgram } from "../../support/run-program.ts";
 import {
   memberFlags,
@@ -74,6 +76,47 @@ concurrentLongTest(
     member.signal("SIGTERM");
     await member.ended;
   },
+);
+
+test.concurrent.skipIf(!hasLongTests || Bun.which("strace") === null)(
+  "a member with its data starts, serves and stops while the mount of its archive hangs",
+  async () => {
+    const directory = newDirectory();
+    // This address has two possible meanings, between which only the file system can decide.
+    const [literal, decoded] = ["my%20archive", "my archive"].map((name) => join(directory, name));
+    const flags = [`--data-dir=${join(directory, "data")}`, `--archive=file://${literal}`];
+    flags.push("--shutdown-grace-period=3s", ...(await memberFlags()));
+    const endpoint = flags.find((flag) => flag.startsWith("--listen-client")).split("=")[1];
+    await (await start(flags)).stop();
+    const strace = ["strace", "-D", "-f", "--seccomp-bpf", "-o/dev/null", "--trace=%file"];
+    const hang = ["-P", literal, "-P", decoded, "--inject=%file:delay_enter=600s"];
+    const member = new MemberProcess({
+      command: [...strace, ...hang, ...serverCommand("cairn"), ...flags],
+      directory,
+      logPath: join(directory, "log"),
+      // A few calls that hang would occupy all of these threads.
+      environment: { UV_THREADPOOL_SIZE: "2" },
+    });
+    const tracer = () =>
+      /TracerPid:\s*(\d+)/.exec(readFileSync(`/proc/${member.pid}/status`, "utf8"));
+    await until(() => Number(tracer()[1]) > 0);
+    const tracerPid = Number(tracer()[1]);
+    try {
+      await member.waitForLog(/ready to serve client requests/);
+      const overview = await fetch(`${endpoint}/archive`);
+      expect(overview.status).toBe(503);
+      expect(await overview.text()).toContain("no response within");
+      await etcdctl(endpoint, "put", "key", "value");
+      await member.waitForLog(/failed to archive.*no response within/);
+      member.signal("SIGTERM");
+      await until(() => member.log().includes("may be missing from"));
+    } finally {
+      member.signal("SIGKILL");
+      process.kill(tracerPid, "SIGKILL");
+      await member.exited;
+    }
+  },
+  TEST_MS,
 );
 
 test.concurrent("a member that lost its machine comes back from its archive, as of any moment", async () => {

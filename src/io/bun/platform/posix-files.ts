@@ -83,7 +83,9 @@ export class MacosFiles extends PosixFiles {
   }
 
   override async syncDirectoryAsync(path: string): Promise<void> {
-    this.syncDirectory(path);
+    await using directory = await fs.promises.open(path, "r");
+    await directory.sync();
+    this.syncWithMetadata(directory.fd);
   }
 
   protected override syncWithMetadata(descriptor: number): void {

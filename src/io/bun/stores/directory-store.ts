@@ -1,17 +1,12 @@
 /** Stores objects as files in a directory, which may be on a network mount with hard links. */
-import {
-  type FileHandle,
-  link,
-  mkdir,
-  open,
-  readdir,
-  readFile,
-  rmdir,
-  stat,
-  unlink,
-} from "node:fs/promises";
+import { type FileHandle, link, mkdir, open, readdir, rmdir, stat, unlink } from "node:fs/promises";
 import { dirname, join, resolve } from "node:path";
-import { type ObjectStore, ObjectStoreError, type StoredObject } from "../../object-store.ts";
+import {
+  type ObjectStore,
+  ObjectStoreError,
+  type StoreAttempt,
+  type StoredObject,
+} from "../../object-store.ts";
 import { directoriesBetween } from "../bun-disk.ts";
 import { platformFiles, syncFile } from "../platform/own-platform.ts";
 import { MountWatch } from "./mount-watch.ts";
@@ -21,6 +16,8 @@ const UNFINISHED = /\.unfinished-[0-9a-f-]+$/;
 /** Errors that a network mount or a busy process recovers from. */
 const TRANSIENT_CODES = ["EAGAIN", "EBUSY", "EINTR", "EMFILE", "ENFILE", "ESTALE", "ETIMEDOUT"];
 const CREATE_ATTEMPTS_MAX = 100;
+/** Progress that each file of a listing counts for, so that a long listing does not time out. */
+const LISTED_FILE_BYTES = 4096;
 
 export class DirectoryStore implements ObjectStore {
   readonly url: string;
@@ -38,11 +35,12 @@ export class DirectoryStore implements ObjectStore {
   }
 
   /** Writes a file under a temporary name and links it to its own, which fails if that exists. */
-  async create(name: string, bytes: Uint8Array): Promise<boolean> {
+  async create(name: string, bytes: Uint8Array, attempt?: StoreAttempt): Promise<boolean> {
     const path = join(this.#directory, name);
     const unfinished = `${path}.unfinished-${crypto.randomUUID()}`;
-    return this.#call("write", name, async () => {
+    return this.#call("write", name, attempt, async () => {
       const file = await this.#createFile(unfinished);
+      attempt?.noteProgress(bytes.length);
       try {
         await file
           .writeFile(bytes)
@@ -80,22 +78,30 @@ export class DirectoryStore implements ObjectStore {
     return made;
   }
 
-  read(name: string): Promise<Uint8Array | null> {
-    return this.#call("read", name, async () => {
-      return readFile(join(this.#directory, name)).catch(nullIfGone);
+  read(name: string, attempt?: StoreAttempt): Promise<Uint8Array | null> {
+    return this.#call("read", name, attempt, async () => {
+      await using file = await open(join(this.#directory, name)).catch(nullIfGone);
+      if (file === null) return null;
+      attempt?.noteProgress((await file.stat()).size);
+      return await file.readFile();
     });
   }
 
-  list(prefix: string): Promise<StoredObject[]> {
+  list(prefix: string, attempt?: StoreAttempt): Promise<StoredObject[]> {
     const folder = prefix.slice(0, prefix.lastIndexOf("/") + 1);
-    return this.#call("list", prefix, async () => {
+    return this.#call("list", prefix, attempt, async () => {
       const found: StoredObject[] = [];
-      await this.#collect(folder, prefix, found);
+      await this.#collect(folder, prefix, found, attempt);
       return found.sort((one, other) => (one.name < other.name ? -1 : 1));
     });
   }
 
-  async #collect(folder: string, prefix: string, found: StoredObject[]): Promise<void> {
+  async #collect(
+    folder: string,
+    prefix: string,
+    found: StoredObject[],
+    attempt?: StoreAttempt,
+  ): Promise<void> {
     const path = join(this.#directory, folder);
     const entries = await readdir(path, { withFileTypes: true }).catch(nullIfGone);
     for (const entry of entries ?? []) {
@@ -103,17 +109,18 @@ export class DirectoryStore implements ObjectStore {
       if (entry.isDirectory()) {
         // Others may have files here that this user cannot read, such as lost+found.
         const isAsked = `${name}/`.startsWith(prefix) || prefix.startsWith(`${name}/`);
-        if (isAsked) await this.#collect(`${name}/`, prefix, found);
+        if (isAsked) await this.#collect(`${name}/`, prefix, found, attempt);
       } else if (name.startsWith(prefix) && !UNFINISHED.test(name)) {
         const file = await stat(join(this.#directory, name)).catch(nullIfGone);
         if (file !== null)
           found.push({ name, bytes: file.size, modifiedMs: Math.floor(file.mtimeMs) });
+        attempt?.noteProgress(found.length * LISTED_FILE_BYTES);
       }
     }
   }
 
-  remove(name: string): Promise<void> {
-    return this.#call("remove", name, async () => {
+  remove(name: string, attempt?: StoreAttempt): Promise<void> {
+    return this.#call("remove", name, attempt, async () => {
       await unlink(join(this.#directory, name)).catch(nullIfGone);
       await this.#removeEmptyParents(name);
     });
@@ -130,19 +137,29 @@ export class DirectoryStore implements ObjectStore {
     }
   }
 
-  async #call<Result>(what: string, name: string, run: () => Promise<Result>): Promise<Result> {
+  async #call<Result>(
+    what: string,
+    name: string,
+    attempt: StoreAttempt | undefined,
+    run: () => Promise<Result>,
+  ): Promise<Result> {
     try {
       // Nothing may be written to a bare mount point, and nothing that was read there may count.
       await this.#mount.check();
+      attempt?.signal.throwIfAborted();
       const result = await run();
       await this.#mount.check();
       return result;
     } catch (error) {
-      const code = codeOf(error) ?? "";
-      const message = `${what} ${this.url}/${name}: ${(error as Error).message}`;
-      throw new ObjectStoreError(message, { code, isTransient: TRANSIENT_CODES.includes(code) });
+      throw storeErrorOf(`${what} ${this.url}/${name}`, error);
     }
   }
+}
+
+export function storeErrorOf(operation: string, error: unknown): ObjectStoreError {
+  const code = codeOf(error) ?? "";
+  const message = `${operation}: ${(error as Error).message}`;
+  return new ObjectStoreError(message, { code, isTransient: TRANSIENT_CODES.includes(code) });
 }
 
 async function makeDirectoryDurably(path: string): Promise<void> {

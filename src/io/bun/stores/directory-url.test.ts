@@ -2,7 +2,7 @@ import { afterAll, expect, test } from "bun:test";
 import { mkdirSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { directoryOfUrl } from "./directory-url.ts";
+import { directoryOfUrl, findDirectory } from "./directory-url.ts";
 
 const root = mkdtempSync(join(tmpdir(), "cairn-directory-url-"));
 afterAll(() => rmSync(root, { recursive: true }));
@@ -24,8 +24,11 @@ test.each([
   expect(directoryOfUrl(url)).toBe(directory);
 });
 
-test.each(["my%20backup", "a#1"])("the directory %s of an earlier release is found", (name) => {
-  mkdirSync(join(root, name));
-  mkdirSync(join(root, "my backup"), { recursive: true });
-  expect(directoryOfUrl(`file://${root}/${name}`)).toBe(join(root, name));
-});
+test.each(["my%20backup", "a#1"])(
+  "the directory %s of an earlier release is found",
+  async (name) => {
+    mkdirSync(join(root, name));
+    mkdirSync(join(root, "my backup"), { recursive: true });
+    expect(await findDirectory(`file://${root}/${name}`)).toBe(join(root, name));
+  },
+);

@@ -1,15 +1,40 @@
 /** Finds the directory that a file: URL names. */
-import { existsSync } from "node:fs";
+import { stat } from "node:fs/promises";
 import { fileURLToPath } from "node:url";
 
-/**
- * Returns the directory as Node reads the URL, or null if the URL does not name a local one. Releases up to 0.3.0 used
- * the text after file:// as the path, so a directory with that literal name takes precedence if it exists.
- */
+/** Errors that are a file system's response about a path, as opposed to its failure to respond. */
+const NOT_FOUND_CODES = ["ENOENT", "ENOTDIR", "EACCES", "EPERM", "ELOOP", "ENAMETOOLONG"];
+
+/** Returns the directory as Node reads the URL, or null if the URL does not name a local one. It accesses no file. */
 export function directoryOfUrl(url: string): string | null {
-  const literal = /^file:\/\/(\/.*)$/.exec(url)?.[1];
-  const directory = literal !== undefined && existsSync(literal) ? literal : decoded(url, literal);
-  return directory?.replace(/(?<=.)\/+$/, "") ?? null;
+  return withoutFinalSlash(decoded(url, literalPathOf(url)));
+}
+
+/** Returns the directory that the URL named up to release 0.3.0, or null if that is the same one. */
+export function undecodedDirectoryOf(url: string): string | null {
+  const literal = withoutFinalSlash(literalPathOf(url));
+  return literal === directoryOfUrl(url) ? null : literal;
+}
+
+/** Returns the directory of a file: URL. The undecoded one takes precedence if it exists. */
+export async function findDirectory(url: string): Promise<string> {
+  const literal = undecodedDirectoryOf(url);
+  const isFound = literal !== null && (await stat(literal).catch(nullIfNotFound)) !== null;
+  return isFound ? literal : directoryOfUrl(url)!;
+}
+
+/** Rethrows other errors, such as the timeout of a soft mount. */
+export function nullIfNotFound(error: NodeJS.ErrnoException): null {
+  if (NOT_FOUND_CODES.includes(error.code ?? "")) return null;
+  throw error;
+}
+
+function literalPathOf(url: string): string | undefined {
+  return /^file:\/\/(\/.*)$/.exec(url)?.[1];
+}
+
+function withoutFinalSlash(path: string | undefined): string | null {
+  return path?.replace(/(?<=.)\/+$/, "") ?? null;
 }
 
 function decoded(url: string, literal: string | undefined): string | undefined {

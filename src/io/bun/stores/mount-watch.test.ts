@@ -3,6 +3,7 @@ import { mkdirSync, mkdtempSync, readdirSync, renameSync, rmSync } from "node:fs
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { DirectoryStore } from "./directory-store.ts";
+import { mountPointOf } from "./mount-watch.ts";
 
 const BYTES = new Uint8Array([1]);
 let place: string;
@@ -24,6 +25,11 @@ test("a directory whose share is unmounted is unreachable until it returns", asy
   expect(readdirSync(share)).toEqual([]);
   renameSync(away, share);
   expect(await store.create("b", BYTES)).toBe(true);
+});
+
+test("concurrent first calls accept an empty directory at the expected mount point", async () => {
+  const empty = new DirectoryStore(join(place, "new"), await mountPointOf(place));
+  expect(await Promise.all([empty.list(""), empty.list("")])).toEqual([[], []]);
 });
 
 test("a directory that was removed is created again", async () => {

@@ -5,6 +5,7 @@
 import type { BigIntStats } from "node:fs";
 import { readdir, readFile, realpath, stat } from "node:fs/promises";
 import { dirname, resolve } from "node:path";
+import { nullIfNotFound } from "./directory-url.ts";
 
 type Identity = Pick<BigIntStats, "dev" | "ino">;
 
@@ -26,14 +27,18 @@ export class MountWatch {
 
   /** Throws an error with the code ESTALE while the file system is gone. */
   async check(): Promise<void> {
-    if (this.#expected !== "") {
-      if ((await mountPointOf(this.#paths[0]!)) !== this.#expected) await this.#failIfEmpty();
+    const expected = this.#expected;
+    if (expected !== "") {
+      const point = await mountPointOf(this.#paths[0]!);
+      if (point !== expected && !isAddedMount(point, expected)) await this.#failIfEmpty();
       this.#expected = "";
     }
     const known = this.#known;
     const own = await identityOf(this.#paths[0]!);
     if (known === null ? own === null : isSame(own, known[0]!)) return;
-    const found = await Promise.all(this.#paths.map(identityOf));
+    const found = [own];
+    // One at a time, so that a hung file system holds only one thread.
+    for (const path of this.#paths.slice(1)) found.push(await identityOf(path));
     // Somebody may remove the directory and create it again, but that changes neither its device nor its ancestors.
     const hasMoved = found.some((identity, at) => {
       if (known === null || identity === null) return false;
@@ -50,7 +55,7 @@ export class MountWatch {
 
   /** A network file system may have another device number each time it is mounted, and an archive may be moved. */
   async #failIfEmpty(): Promise<void> {
-    if ((await readdir(this.#paths[0]!).catch(() => [])).length > 0) return;
+    if ((await readdir(this.#paths[0]!).catch(nullIfNotFound))?.length) return;
     const message =
       "the directory is empty and is now on a different file system; mount the " +
       "original file system again, or choose another directory for a new archive";
@@ -59,11 +64,16 @@ export class MountWatch {
 }
 
 function identityOf(path: string): Promise<Identity | null> {
-  return stat(path, { bigint: true }).catch(() => null);
+  return stat(path, { bigint: true }).catch(nullIfNotFound);
 }
 
 function isSame(one: Identity | null, other: Identity | null): boolean {
   return one !== null && one.dev === other?.dev && one.ino === other.ino;
+}
+
+/** A mount point further out means that the file system is missing, and one further in that it was added. */
+export function isAddedMount(point: string, expected: string): boolean {
+  return point.length > expected.length;
 }
 
 /** Returns the innermost mount point that contains a path, or "" on systems other than Linux. */
@@ -76,7 +86,7 @@ export async function mountPointOf(path: string): Promise<string> {
     );
   const points = new Set(table.split("\n").map((line) => unescaped(line.split(" ")[4] ?? "")));
   for (const each of withAncestors(path)) {
-    const real = await realpath(each).catch(() => null);
+    const real = await realpath(each).catch(nullIfNotFound);
     if (real !== null) return withAncestors(real).find((point) => points.has(point)) ?? "";
   }
   return "";

@@ -2,8 +2,8 @@
 import type { Logger } from "../../logger.ts";
 import type { StoreBackend } from "../../object-store.ts";
 import { openAzureStore } from "./azure/azure-store.ts";
+import { BoundedDirectory } from "./bounded-directory.ts";
 import { type Environment, parseBucketAddress } from "./bucket-address.ts";
-import { DirectoryStore } from "./directory-store.ts";
 import { directoryOfUrl } from "./directory-url.ts";
 import { openGcsStore } from "./gcs/gcs-store.ts";
 import { openS3Store } from "./s3/s3-store.ts";
@@ -21,8 +21,7 @@ export function openObjectStore(
   expectedMountPoint?: string,
   logger?: Logger,
 ): StoreBackend | string {
-  const directory = directoryOfUrl(url);
-  if (directory !== null) return new DirectoryStore(directory, expectedMountPoint);
+  if (directoryOfUrl(url) !== null) return new BoundedDirectory(url, expectedMountPoint, logger);
   const address = parseBucketAddress(url);
   if (address === null) {
     return `${url} is neither file:///directory nor a bucket (s3://, gs:// or azblob://bucket/prefix)`;

@@ -1,0 +1,85 @@
+/**
+ * A directory archive as a member uses it. A call to a hung mount cannot be aborted, and holds one of the threads that
+ * also sync the log. So the calls of a process share a part of those threads, and their callers time out.
+ */
+import { Turns } from "../../../base/turns.ts";
+import type { Logger } from "../../logger.ts";
+import type { StoreAttempt, StoreBackend, StoredObject } from "../../object-store.ts";
+import { shareOfThreads } from "../thread-pool.ts";
+import { DirectoryStore, storeErrorOf } from "./directory-store.ts";
+import { directoryOfUrl, findDirectory, undecodedDirectoryOf } from "./directory-url.ts";
+import { MountWatch, mountPointOf } from "./mount-watch.ts";
+
+const turns = new Turns(shareOfThreads(1 / 2));
+
+export class BoundedDirectory implements StoreBackend {
+  readonly url: string;
+  readonly isLocal = true;
+  readonly hasTimeout = true;
+  readonly #address: string;
+  readonly #expectedMountPoint: string | undefined;
+  readonly #logger: Logger | undefined;
+  /** Null until the file system has told which directory the address names. */
+  #store: DirectoryStore | null = null;
+
+  constructor(address: string, expectedMountPoint?: string, logger?: Logger) {
+    this.url = `file://${undecodedDirectoryOf(address) ?? directoryOfUrl(address)}`;
+    this.#address = address;
+    this.#expectedMountPoint = expectedMountPoint;
+    this.#logger = logger;
+  }
+
+  create(name: string, bytes: Uint8Array, attempt: StoreAttempt): Promise<boolean> {
+    return this.#call(attempt, (store) => store.create(name, bytes, attempt));
+  }
+
+  read(name: string, attempt: StoreAttempt): Promise<Uint8Array | null> {
+    return this.#call(attempt, (store) => store.read(name, attempt));
+  }
+
+  list(prefix: string, attempt: StoreAttempt): Promise<StoredObject[]> {
+    return this.#call(attempt, (store) => store.list(prefix, attempt));
+  }
+
+  remove(name: string, attempt: StoreAttempt): Promise<void> {
+    return this.#call(attempt, (store) => store.remove(name, attempt));
+  }
+
+  #call<T>({ signal }: StoreAttempt, call: (store: DirectoryStore) => Promise<T>): Promise<T> {
+    return inTurn(signal, async () => call(this.#store ?? (await this.#open())));
+  }
+
+  async #open(): Promise<DirectoryStore> {
+    let directory: string;
+    try {
+      directory = await findDirectory(this.#address);
+      // The undecoded directory may be on a file system that is not mounted yet.
+      await new MountWatch(directory, this.#expectedMountPoint).check();
+    } catch (error) {
+      throw storeErrorOf(`open ${this.url}`, error);
+    }
+    if (this.#store === null && directory !== directoryOfUrl(this.#address)) {
+      const text = `--archive is not percent-decoded, because the directory ${directory} exists`;
+      this.#logger?.warn(text);
+    }
+    this.#store ??= new DirectoryStore(directory, this.#expectedMountPoint);
+    return this.#store;
+  }
+}
+
+/** Returns the mount point of the directory at an address. */
+export function findMountPoint(address: string, signal: AbortSignal): Promise<string> {
+  return inTurn(signal, async () => mountPointOf(await findDirectory(address)));
+}
+
+/** Work that is aborted leaves the queue, or keeps its turn until it has ended. */
+function inTurn<T>(signal: AbortSignal, work: () => Promise<T>): Promise<T> {
+  return new Promise((resolve, reject) => {
+    const job = (end: () => void): void => void work().finally(end).then(resolve, reject);
+    signal.onabort = () => {
+      turns.withdraw(job);
+      reject(signal.reason);
+    };
+    turns.take(job);
+  });
+}
