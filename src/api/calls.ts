@@ -18,6 +18,8 @@ export interface CallContext {
   readonly peerName: string;
   /** True for a call of the JSON gateway, which must not log in by a certificate. */
   readonly viaGateway: boolean;
+  /** True for cairn's own clients, whose watchers get more progress notifications than etcd sends. */
+  readonly isCairnClient?: boolean;
   readonly peerAddress: string;
   /** Monotonic time after which nobody waits for the answer; Infinity without a deadline. */
   readonly deadlineMs: number;

@@ -67,8 +67,9 @@ export class Client extends EtcdClient {
   }
 
   /** Opens watches in the name of the token's owner; close them apart from the client. */
-  watchWith(token: string | null): WatchClient {
-    return new WatchClient(this.#caller, token === null ? {} : { token });
+  watchWith(token: string | null, isForEtcdClient = false): WatchClient {
+    const options = token === null ? { isForEtcdClient } : { isForEtcdClient, token };
+    return new WatchClient(this.#caller, options);
   }
 
   override close(): void {

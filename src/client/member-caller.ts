@@ -25,6 +25,7 @@ const OWN_CONTEXT: CallContext = {
   clientApiVersion: "unknown",
   peerName: "",
   viaGateway: false,
+  isCairnClient: true,
   peerAddress: "",
   deadlineMs: Number.POSITIVE_INFINITY,
   span: null,

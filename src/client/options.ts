@@ -132,6 +132,8 @@ export interface CallOptions {
   readonly idempotentWrite?: IdempotentWrite | undefined;
   /** The request names revisions of this generation of the store, and is not sent to another one. @internal */
   readonly generation?: number | undefined;
+  /** A proxy sends the request for a client of etcd, which the member must not take for cairn's. @internal */
+  readonly isForEtcdClient?: boolean;
   /** If true, this request does not keep the program from exiting. */
   readonly isBackground?: boolean;
 }

@@ -13,18 +13,19 @@ export class RequestHeads {
   of(
     { tls, authority }: Endpoint,
     path: string,
-    { requireLeader, awaitsLeader, token: own }: CallOptions,
+    { requireLeader, awaitsLeader, token: own, isForEtcdClient }: CallOptions,
     clientToken: string | null,
   ): readonly string[] {
     const token = own ?? clientToken;
     const needsLeader = requireLeader === true || awaitsLeader === true;
-    const key = `${path} ${authority} ${tls} ${needsLeader} ${token}`;
+    const agent = isForEtcdClient ? "cairn-proxy" : "cairn-client";
+    const key = `${path} ${authority} ${tls} ${needsLeader} ${agent} ${token}`;
     const known = this.#heads.get(key);
     if (known !== undefined) return known;
     const head = [
       ...[":method", "POST", ":scheme", tls ? "https" : "http", ":path", path],
       ...[":authority", authority, "content-type", "application/grpc"],
-      ...["user-agent", "cairn-client", "te", "trailers"],
+      ...["user-agent", agent, "te", "trailers"],
       ...(needsLeader ? ["hasleader", "true"] : []),
       ...(token === null ? [] : ["token", token]),
     ];

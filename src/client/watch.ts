@@ -29,7 +29,7 @@ export class WatchClient {
   #lastId = 0;
   readonly #backoff = newBackoff();
 
-  constructor(caller: Caller, options: Pick<CallOptions, "token"> = {}) {
+  constructor(caller: Caller, options: Pick<CallOptions, "token" | "isForEtcdClient"> = {}) {
     this.#caller = caller;
     this.#options = { ...options, requireLeader: true };
   }

@@ -124,6 +124,7 @@ export function planCall(head: RequestHead, table: MethodTable, peer: Peer): Cal
     clientApiVersion: versionLabel(clientApiVersion),
     peerName: viaGateway ? "" : peer.name,
     viaGateway,
+    isCairnClient: head.field("user-agent") === "cairn-client",
     peerAddress: peer.address,
     deadlineMs: Number.POSITIVE_INFINITY,
     span: null,

@@ -11,5 +11,5 @@ export function pageContext(
   const context = callContext(request.headers, info, nowMs);
   if (context instanceof EtcdError) return context;
   // Only etcd's JSON gateway ignores users in certificates.
-  return { ...context, peerName: info.peerName, viaGateway: false };
+  return { ...context, peerName: info.peerName, viaGateway: false, isCairnClient: true };
 }

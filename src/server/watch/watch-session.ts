@@ -327,6 +327,8 @@ export class WatchSession implements WatchSenderOwner {
   }
 
   onCompaction(): void {
+    // Kubernetes' watch cache advances with each notification, so etcd's clients get only those that etcd sends.
+    if (!this.#call.context.isCairnClient) return;
     // The timer exists for as long as a watcher wants progress notifications.
     if (this.#progressTimer === null) return;
     this.#compactionRound = this.#notifyAllWatchers();

@@ -95,13 +95,6 @@ export const divergences: readonly Divergence[] = [
       "covered, so a client can resume from there",
   },
   {
-    id: "progress-at-compaction",
-    section: "keys",
-    topic: "Watchers with `progress_notify`",
-    etcd: "Are notified at an interval",
-    cairn: "Are also notified at each compaction, so that they can resume after it",
-  },
-  {
     id: "watch-merged-revisions",
     section: "keys",
     topic: "Writes that arrive faster than they can be sent to many watchers",

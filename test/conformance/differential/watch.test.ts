@@ -296,6 +296,42 @@ const progressCases: Cases = {
     await watch.progress();
     watch.rest();
   },
+  // Kubernetes' watch cache would otherwise be ahead of the last revision that it has seen or requested.
+  "a compaction sends no progress, although it is reported on request": async (side) => {
+    const watch = side.watch();
+    const id = await watch.create({ key: side.key("a"), progress_notify: true });
+    await puts(side, "a", "b", "b");
+    await side.call("KV", "Compact", { revision: side.base + 3, physical: true });
+    await watch.progress();
+    await puts(side, "a");
+    await watch.responses(id, 2);
+    watch.rest();
+  },
+  "progress_notify sends nothing at the creation, after catching up, or for filtered events":
+    async (side) => {
+      await puts(side, "a", "b");
+      const watch = side.watch();
+      const request = { ...whole(side), progress_notify: true };
+      const late = await watch.create({ ...request, start_revision: side.base + 1 });
+      await watch.events(late, 2);
+      const filtered = await watch.create({ ...request, filters: ["NOPUT"] });
+      await puts(side, "a");
+      await side.remove({ key: side.key("a") });
+      await watch.events(late, 2);
+      await watch.responses(filtered, 1);
+      await watch.progress();
+      watch.rest();
+    },
+  "progress is not reported while a watcher waits for a future revision": async (side) => {
+    const watch = side.watch();
+    const id = await watch.create({ key: side.key("a"), start_revision: side.base + 2 });
+    watch.send({ progress_request: {} });
+    await watch.create({ key: side.key("other") });
+    await puts(side, "a", "a");
+    await watch.responses(id, 1);
+    await watch.progress();
+    watch.rest();
+  },
   "progress of a stream without watchers is not answered": async (side) => {
     const watch = side.watch();
     watch.send({ progress_request: {} });
@@ -326,6 +362,15 @@ const notifyCases: Cases = {
     await silent.create({ key: side.key("a") });
     await watch.take((each) => fits(each), "notify");
     silent.rest();
+  },
+  "progress_notify of a watcher that waits for a future revision": async (side) => {
+    const watch = side.watch();
+    const request = { key: side.key("a"), progress_notify: true };
+    const future = await watch.create({ ...request, start_revision: side.base + 2 });
+    // The notifications of another watcher show that the interval has passed twice.
+    await watch.responses(await watch.create(request), 2);
+    await puts(side, "a", "a");
+    await watch.responses(future, 2);
   },
 };
 

@@ -114,6 +114,52 @@ describeWithReference("grpc-proxy", () => {
   });
 });
 
+test("only cairn's clients are told of progress at a compaction, also behind grpc-proxy", async () => {
+  const proxy = await startProxy("cairn", "grpc-proxy", "start", `--endpoints=${member.endpoint}`);
+  const clients = [member.endpoint, proxy.address].map(
+    (each) => new Client({ clock, endpoints: [each] }),
+  );
+  const create_request = { key: utf8("idle"), progress_notify: true };
+  /** The number of events in each response that a watcher has received. */
+  const seen = {};
+  for (const [at, client] of clients.entries()) {
+    for (const isForEtcdClient of [false, true]) {
+      const counts = [];
+      seen[`${isForEtcdClient ? "etcd's" : "cairn's"} client, ${["direct", "proxy"][at]}`] = counts;
+      const onMessage = ({ events }) => counts.push(events.length);
+      const listener = { onMessage, onClose() {} };
+      const stream = await client.stream("/etcdserverpb.Watch/Watch", listener, {
+        isForEtcdClient,
+      });
+      stream.send({ create_request });
+    }
+  }
+  const abort = new AbortController();
+  for (const [name, query] of [
+    ["cairn's client, JSON", "?heartbeat=9999"],
+    ["etcd's client, JSON", ""],
+  ]) {
+    const body = JSON.stringify({ create_request: { ...create_request, key: btoa("idle") } });
+    const request = { method: "POST", body, signal: abort.signal };
+    const response = await fetch(`http://${member.endpoint}/v3/watch${query}`, request);
+    seen[name] = [];
+    const write = (chunk) => {
+      for (const line of utf8Text(chunk).split("\n").filter(Boolean))
+        seen[name].push(JSON.parse(line).result.events?.length ?? 0);
+    };
+    response.body.pipeTo(new WritableStream({ write })).catch(() => {});
+  }
+  await until(() => Object.values(seen).every((counts) => counts.length > 0));
+  const { kv } = clients[0];
+  await kv.compact({ revision: (await kv.put({ key: utf8("other") })).header.revision });
+  await kv.put({ key: utf8("idle") });
+  await until(() => Object.values(seen).every((counts) => counts.includes(1)));
+  for (const [name, counts] of Object.entries(seen))
+    expect(counts, name).toEqual(name.startsWith("cairn") ? [0, 0, 1] : [0, 1]);
+  abort.abort();
+  for (const client of clients) client.close();
+});
+
 describe("no event is lost", () => {
   longTest("when connections between grpc-proxy and member break", async () => {
     const cut = async (): Promise<TcpProxy> => {

@@ -45,7 +45,7 @@ const WATCH = "/etcdserverpb.Watch/Watch";
 const KEEP_ALIVE = "/etcdserverpb.Lease/LeaseKeepAlive";
 const MEMBER_LIST = "/etcdserverpb.Cluster/MemberList";
 
-/** State that clients with one token share, as long as one of them has a stream. */
+/** State that clients of one kind and with one token share, as long as one of them has a stream. */
 interface Shared {
   readonly hub: WatchHub;
   readonly renewals: LeaseRenewals;
@@ -58,7 +58,7 @@ export class GrpcProxy {
   readonly #options: ProxyOptions;
   readonly #space: Namespace;
   readonly #cache: ReadCache;
-  readonly #shared = new Map<string | null, Shared>();
+  readonly #shared = new Map<string, Shared>();
 
   constructor(options: ProxyOptions) {
     this.#options = options;
@@ -157,7 +157,7 @@ export class GrpcProxy {
   }
 
   #watch = (requests: RequestStream<WatchRequest>, call: StreamCall<ProxiedResponse>): void => {
-    const { shared, release } = this.#share(call.context.token);
+    const { shared, release } = this.#share(call.context);
     new WatchStream(shared.hub, this.#space, requests, call, release);
   };
 
@@ -165,7 +165,7 @@ export class GrpcProxy {
     requests: RequestStream<LeaseKeepAliveRequest>,
     call: StreamCall<LeaseKeepAliveResponseInit>,
   ): void => {
-    const { shared, release } = this.#share(call.context.token);
+    const { shared, release } = this.#share(call.context);
     let [waiting, hasEnded, isClosed] = [0, false, false];
     const close = (finish: () => void): void => {
       if (isClosed) return;
@@ -193,11 +193,15 @@ export class GrpcProxy {
   };
 
   /** `release` is to be called once, when the stream has ended. */
-  #share(token: string | null): { readonly shared: Shared; readonly release: () => void } {
+  #share({ token, isCairnClient }: CallContext): {
+    readonly shared: Shared;
+    readonly release: () => void;
+  } {
     const { client, clock, background } = this.#options;
-    let shared = this.#shared.get(token);
+    const key = JSON.stringify([token, isCairnClient]);
+    let shared = this.#shared.get(key);
     if (shared === undefined) {
-      const watch = client.watchWith(token);
+      const watch = client.watchWith(token, !isCairnClient);
       const options = token === null ? {} : { token };
       const renewals = new LeaseRenewals(clock, (listener) =>
         client.stream(KEEP_ALIVE, listener, options),
@@ -207,13 +211,13 @@ export class GrpcProxy {
         renewals.close();
       };
       shared = { hub: new WatchHub(watch, this.counters, background), renewals, close, streams: 0 };
-      this.#shared.set(token, shared);
+      this.#shared.set(key, shared);
     }
     const own = shared;
     own.streams++;
     const release = (): void => {
       if (--own.streams > 0) return;
-      this.#shared.delete(token);
+      this.#shared.delete(key);
       own.close();
     };
     return { shared: own, release };
