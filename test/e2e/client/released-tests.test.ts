@@ -32,6 +32,12 @@ function importToday(name: string, specifier: string): string[] {
   return [name, JSON.stringify(specifier), JSON.stringify(path)];
 }
 
+/** Some tests run a member in their own process, which must be today's. */
+const IN_PROCESS = ["../../server/testing/member-world.ts", "../index.ts"];
+const TTL_EDITS = ["../../api/index.ts", ...IN_PROCESS].map((each) =>
+  importToday("ttl.test.ts", each),
+);
+
 const RELEASES = [
   {
     commit: "3a1f89b",
@@ -64,11 +70,14 @@ const RELEASES = [
     commit,
     entryPoints: ["index.ts"],
     scenarios: "test/e2e/client/scenarios.ts",
-    // These tests run a member in their own process, which must be today's.
-    edits: ["../../api/index.ts", "../../server/testing/member-world.ts", "../index.ts"].map(
-      (specifier) => importToday("ttl.test.ts", specifier),
-    ),
+    edits: TTL_EDITS,
   })),
+  {
+    commit: "26d8b79",
+    entryPoints: ["index.ts"],
+    scenarios: "test/e2e/client/scenarios.ts",
+    edits: [...TTL_EDITS, ...IN_PROCESS.map((each) => importToday("compaction.test.ts", each))],
+  },
 ];
 
 const root = mkdtempSync(join(tmpdir(), "cairn-released-tests-"));
