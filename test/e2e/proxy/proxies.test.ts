@@ -144,7 +144,7 @@ test("only cairn's clients are told of progress at a compaction, also behind grp
     const response = await fetch(`http://${member.endpoint}/v3/watch${query}`, request);
     seen[name] = [];
     const write = (chunk) => {
-      for (const line of utf8Text(chunk).split("\n").filter(Boolean))
+      for (const line of utf8Text(chunk).match(/^{"result".*/gm) ?? [])
         seen[name].push(JSON.parse(line).result.events?.length ?? 0);
     };
     response.body.pipeTo(new WritableStream({ write })).catch(() => {});
