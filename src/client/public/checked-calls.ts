@@ -22,7 +22,9 @@ import { binaryOf, keyBytesOf } from "./values.ts";
 type Message = Record<string, unknown>;
 type AnyCalls = Record<string, (request: unknown, options: CallOptions) => unknown>;
 
-const RULES: Rules<Omit<CallOptions, "isRetried" | "idempotentWrite" | "generation">> = {
+const RULES: Rules<
+  Omit<CallOptions, "isRetried" | "isForEtcdClient" | "idempotentWrite" | "generation">
+> = {
   timeoutMs: rounded,
   requireLeader: boolean,
   awaitsLeader: boolean,
