@@ -1,5 +1,6 @@
 // Puts a real etcd, etcdctl and etcdutl under DIR/bin, to compare with in tests: the newest packages of Debian's
 // unstable suite (3.5.x), unpacked without installing anything. Needs root, apt and the mirror that apt is set up with.
+// With packages after DIR, it unpacks those under DIR/root instead.
 import { execFileSync } from "node:child_process";
 import {
   existsSync,
@@ -13,6 +14,7 @@ import {
 import { join, resolve } from "node:path";
 
 const directory = resolve(process.argv[2] ?? ".reference");
+const packages = process.argv.slice(3);
 const NAMES = ["etcd", "etcdctl", "etcdutl"];
 const bin = join(directory, "bin");
 
@@ -43,17 +45,10 @@ function run(command, args, cwd) {
   execFileSync(command, args, { cwd, stdio: ["ignore", "ignore", "inherit"] });
 }
 
-if (!present()) {
-  if (!existsSync("/etc/apt")) {
-    console.error(
-      `fetch-reference: this needs apt. Put ${NAMES.join(", ")} of etcd 3.5 into ${bin}`,
-    );
-    process.exit(1);
-  }
+function unpack(names) {
   const debs = join(directory, "debs");
   mkdirSync(join(directory, "apt", "lists", "partial"), { recursive: true });
   mkdirSync(debs, { recursive: true });
-  mkdirSync(bin, { recursive: true });
   const list = join(directory, "apt", "sid.list");
   const key = "/usr/share/keyrings/debian-archive-keyring.gpg";
   writeFileSync(list, `deb [signed-by=${key}] ${mirror()} sid main\n`);
@@ -66,9 +61,24 @@ if (!present()) {
     "APT::Sandbox::User=root",
   ].flatMap((option) => ["-o", option]);
   run("apt-get", [...options, "update", "-qq"], directory);
-  run("apt-get", [...options, "download", "-qq", "etcd-server", "etcd-client"], debs);
+  run("apt-get", [...options, "download", "-qq", ...names], debs);
   for (const deb of readdirSync(debs))
     run("dpkg", ["-x", join(debs, deb), join(directory, "root")]);
+}
+
+if (packages.length > 0) {
+  unpack(packages);
+  process.exit(0);
+}
+if (!present()) {
+  if (!existsSync("/etc/apt")) {
+    console.error(
+      `fetch-reference: this needs apt. Put ${NAMES.join(", ")} of etcd 3.5 into ${bin}`,
+    );
+    process.exit(1);
+  }
+  unpack(["etcd-server", "etcd-client"]);
+  mkdirSync(bin, { recursive: true });
   for (const name of NAMES) {
     rmSync(join(bin, name), { force: true });
     symlinkSync(join(directory, "root", "usr", "bin", name), join(bin, name));

@@ -3,17 +3,18 @@
 
 import { expect, test } from "bun:test";
 import { runs, testSeed } from "../../src/io/testing/test-seed.ts";
-import { faultRound, snapshotFlags } from "../support/cluster/fault-round.ts";
+import { faultRound } from "../support/cluster/fault-round.ts";
 import type { FaultName } from "../support/cluster/faults.ts";
+import { snapshotFlags } from "../support/faults/catalog.ts";
 import { TEST_MS } from "../support/limits.ts";
 import { hasLongTests } from "../support/long-test.ts";
 import { serverCommand } from "../support/reference-etcd.ts";
 
 const seconds = Number(process.env.CAIRN_CLUSTER_FAULT_SECONDS ?? 0);
 const fixed: readonly FaultName[] = [
-  "kill leader",
-  "cut leader away",
-  "pause leader",
+  "killed/leader",
+  "isolated/leader",
+  "paused/leader",
   "rolling restart",
 ];
 

@@ -8,8 +8,9 @@
 // cluster-faults.test.ts runs a short fixed one in every test run.
 
 import { parseArgs } from "node:util";
-import { faultRound, type RoundResult, snapshotFlags } from "../support/cluster/fault-round.ts";
+import { faultRound, type RoundResult } from "../support/cluster/fault-round.ts";
 import { type FaultName, faultNames } from "../support/cluster/faults.ts";
+import { snapshotFlags } from "../support/faults/catalog.ts";
 import { type MemberKind, serverCommand } from "../support/reference-etcd.ts";
 
 const { values } = parseArgs({
@@ -46,6 +47,7 @@ for (let seed = Number(values.seed); performance.now() < endMs; seed++) {
   const startMs = performance.now();
   const result = await faultRound({
     command,
+    kind: values.kind as MemberKind,
     seed,
     faults: asked.length > 0 ? asked : { seconds: Number(values["round-seconds"]) },
     size: Number(values.size),

@@ -6,6 +6,7 @@ import { mkdirSync, readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import type { Target } from "../../../src/cli/bench/load/connection-set.ts";
 import { type Authority, makeAuthority } from "../../support/certificates.ts";
+import type { SmallDisk } from "../../support/cluster/small-disk.ts";
 import { MemberProcess } from "../../support/member-process.ts";
 import { freePort, type MemberKind, serverCommand } from "../../support/reference-etcd.ts";
 
@@ -23,6 +24,8 @@ export interface Host {
   readonly peerAddress?: string;
   /** A command that runs the member on this host. */
   readonly wrapper: readonly string[];
+  /** The file system of the member's data, if it has its own. */
+  readonly volume?: SmallDisk;
   remove(): void;
 }
 
@@ -150,6 +153,16 @@ export class Cluster<OwnHost extends Host = Host> {
     if (Host !== undefined)
       this.hosts[at] ??= new Host(at, join(this.directory, nameOf(at))) as OwnHost;
     return this.hosts[at]!;
+  }
+
+  /** Returns the member at a position, as the catalog of faults needs it. */
+  memberAt(at: number) {
+    const host = this.hostOf(at);
+    return { pid: this.#children[at]?.pid, host, disk: host?.volume };
+  }
+
+  get members() {
+    return this.urls.map((_, at) => this.memberAt(at));
   }
 
   readonly removeHosts = (): void => {

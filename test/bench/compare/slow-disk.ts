@@ -1,10 +1,9 @@
 /** Linearizable reads during writes, on a disk whose syncs are slow. */
-import { readFileSync } from "node:fs";
 import { connectTo } from "../../../src/cli/bench/load/connection-set.ts";
 import { LoadRun } from "../../../src/cli/bench/load/load-run.ts";
 import type { RequestSource } from "../../../src/cli/bench/load/request-source.ts";
 import { BunClock } from "../../../src/io/bun/index.ts";
-import { until } from "../../support/until.ts";
+import { syncOptions } from "../../support/faults/syncs.ts";
 import type { Cluster } from "./cluster.ts";
 import { checked, type Figures, ROUND_SECONDS } from "./load.ts";
 
@@ -12,34 +11,9 @@ export const SYNC_DELAY_MS = 120;
 
 /** A command that delays every sync of the program after it. With -D, that program keeps the process ID. */
 export const DELAY_SYNCS: readonly string[] = [
-  ...["strace", "-D", "-f", "--seccomp-bpf", "-qq", "-o", "/dev/null"],
-  ...delayOptions(SYNC_DELAY_MS),
+  ...["strace", "-D", "--seccomp-bpf"],
+  ...syncOptions(`delay_exit=${SYNC_DELAY_MS}ms`),
 ];
-
-function delayOptions(delayMs: number): string[] {
-  return ["-e", "trace=fsync,fdatasync", "-e", `inject=fsync,fdatasync:delay_exit=${delayMs}ms`];
-}
-
-/** Delays every sync of running processes until the result is disposed of. */
-export async function delaySyncs(
-  pids: readonly number[],
-  delayMs: number,
-): Promise<AsyncDisposable> {
-  const tracer = Bun.spawn([
-    "strace",
-    "-f",
-    "-qq",
-    "-o",
-    "/dev/null",
-    "-p",
-    pids.join(),
-    ...delayOptions(delayMs),
-  ]);
-  const isTraced = (pid: number) =>
-    /^TracerPid:\s*[1-9]/m.test(readFileSync(`/proc/${pid}/status`, "latin1"));
-  await until(() => pids.every(isTraced));
-  return tracer;
-}
 
 /** Runs eight writers and one reader, each of which sends its next request when it has a response. */
 export function readsDuringWrites(puts: RequestSource, ranges: RequestSource) {

@@ -7,11 +7,13 @@ import { execFileSync, spawnSync } from "node:child_process";
 import { mkdirSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { PRINTED_COMMAND } from "../../../src/base/printed-commands.ts";
 import { method } from "../../conformance/differential/grpc-client.ts";
+import { hold } from "../../support/faults/catalog.ts";
+import { canAlterSyncs } from "../../support/faults/syncs.ts";
 import { WAIT_MS } from "../../support/limits.ts";
 import { hasLongTests } from "../../support/long-test.ts";
 import { Operator, start } from "./doctor-operator.ts";
 
-const canInject = hasLongTests && process.getuid() === 0 && Bun.which("strace") !== null;
+const canInject = hasLongTests && canAlterSyncs();
 
 /** A cluster, and the means to harm it. `heal` undoes every harm. */
 class Scene {
@@ -29,8 +31,12 @@ class Scene {
     [this.follower, this.other] = this.cluster.othersOf(this.leader);
     this.operator = new Operator(this.cluster, this.leader);
     this.headers = {};
-    this.links = this.cluster.links;
-    this.onHeal(() => this.links.heal());
+  }
+
+  /** Holds a fault of the catalog until the cluster is healed. */
+  async hold(name, victims, settings) {
+    const fault = await hold(this.cluster, name, [victims].flat(), settings);
+    this.onHeal(fault.end);
   }
 
   onHeal(cure) {
@@ -52,16 +58,6 @@ class Scene {
 
   fillDisk(directory) {
     spawnSync("dd", ["if=/dev/zero", `of=${directory}/other`, "bs=4k", "count=50000"]);
-  }
-
-  delaySyncs(member, delay) {
-    this.alterSyncs(member, `delay_enter=${delay}`);
-  }
-
-  alterSyncs({ pid }, injection) {
-    const calls = ["-e", "trace=fsync,fdatasync", "-e", `inject=fsync,fdatasync:${injection}`];
-    const tracer = Bun.spawn(["strace", "-f", "-qq", "-o", "/dev/null", ...calls, "-p", `${pid}`]);
-    this.onHeal(() => tracer.kill("SIGKILL"));
   }
 
   put(key, bytes, { client } = this.leader) {
@@ -123,17 +119,6 @@ class Scene {
     member.spawn([...this.flagsOf(member), ...flags]);
   }
 
-  setLinksOf(member, change) {
-    for (const { name } of this.cluster.othersOf(member))
-      this.links.setBoth(name, member.name, change);
-  }
-
-  setAllLinks(change) {
-    for (const { name } of this.cluster.members) {
-      for (const other of this.cluster.members) this.links.set(name, other.name, change);
-    }
-  }
-
   async page(path, { endpoint } = this.leader) {
     const response = await fetch(`http://${endpoint}${path}`, {
       headers: this.headers,
@@ -189,28 +174,21 @@ const COMPACT = "cairn ctl compaction";
  */
 const FAULTS = {
   "a follower is killed": {
-    async inject(scene) {
-      await scene.follower.kill();
-      scene.onHeal(() => scene.cluster.restart(scene.follower));
-    },
+    inject: (scene) => scene.hold("killed", scene.follower),
     cause: /^FOLLOWER does not respond.*refused/,
     also: ONE_MORE_FAILURE,
     seenBy: { follower: null },
   },
   "a follower is frozen": {
-    inject(scene) {
-      scene.follower.pause();
-      scene.onHeal(() => scene.follower.resume());
-    },
+    inject: (scene) => scene.hold("paused", scene.follower),
     cause: /^FOLLOWER does not respond/,
     also: ONE_MORE_FAILURE,
     seenBy: { follower: null },
   },
   "a follower exits after an error of its disk": {
-    inject(scene) {
-      scene.alterSyncs(scene.follower, "error=EIO");
+    async inject(scene) {
+      await scene.hold("failing-disk", scene.follower);
       scene.keepWriting(10);
-      scene.onHeal(() => scene.cluster.restart(scene.follower));
     },
     cause: /^FOLLOWER does not respond, because it has exited with an error: disk operation failed/,
     also: ONE_MORE_FAILURE,
@@ -227,8 +205,7 @@ const FAULTS = {
   },
   "the link between two followers is cut": {
     proxied: true,
-    inject: ({ links, follower, other }) =>
-      links.setBoth(follower.name, other.name, { cut: "drop" }),
+    inject: (scene) => scene.hold("isolated", scene.follower, { peers: [scene.other] }),
     cause: /^(FOLLOWER cannot connect to OTHER|OTHER cannot connect to FOLLOWER): \w/,
     command: "cairn ctl member list",
   },
@@ -236,7 +213,7 @@ const FAULTS = {
     proxied: true,
     async inject(scene) {
       await scene.enableAuthentication();
-      scene.links.setBoth(scene.leader.name, scene.follower.name, { cut: "reset" });
+      await scene.hold("reset", scene.follower, { peers: [scene.leader] });
     },
     cause: /^(LEADER cannot connect to FOLLOWER|FOLLOWER cannot connect to LEADER): \w/,
     // The login needs a leader.
@@ -247,7 +224,7 @@ const FAULTS = {
     proxied: true,
     async inject(scene) {
       await scene.enableAuthentication();
-      scene.setLinksOf(scene.follower, { cut: "drop" });
+      await scene.hold("isolated", scene.follower);
     },
     cause: /^m\d, m\d cannot connect to FOLLOWER: .*timeout/,
     also: ONE_MORE_FAILURE,
@@ -255,7 +232,7 @@ const FAULTS = {
   },
   "a follower is isolated": {
     proxied: true,
-    inject: (scene) => scene.setLinksOf(scene.follower, { cut: "drop" }),
+    inject: (scene) => scene.hold("isolated", scene.follower),
     cause: /^m\d, m\d cannot connect to FOLLOWER/,
     also: /one more failure|^FOLLOWER cannot connect|^As seen from here/,
     seenBy: {
@@ -266,8 +243,8 @@ const FAULTS = {
   },
   "the network of a follower drops large packets": {
     proxied: true,
-    inject(scene) {
-      scene.setLinksOf(scene.follower, { chunkBytesMax: 1400 });
+    async inject(scene) {
+      await scene.hold("wrong-mtu", scene.follower);
       scene.keepWriting(5000);
     },
     cause: /^Within the last minute, the connection broke .*FOLLOWER/,
@@ -275,8 +252,7 @@ const FAULTS = {
   },
   "a firewall drops only new connections to a follower": {
     proxied: true,
-    inject: ({ links, other, follower }) =>
-      links.set(other.name, follower.name, { dropsDials: true }),
+    inject: (scene) => scene.hold("firewalled", scene.follower, { peers: [scene.other] }),
     cause: /^OTHER cannot open new connections to FOLLOWER: .*timeout/,
     remedy: /firewall/,
   },
@@ -320,18 +296,15 @@ const FAULTS = {
   },
   "a follower can open connections, but accepts none": {
     proxied: true,
-    inject(scene) {
-      scene.cluster.stopProxy(scene.follower);
-      scene.onHeal(() => scene.cluster.startProxy(scene.follower));
-    },
+    inject: (scene) => scene.hold("cannot-be-dialed", scene.follower),
     cause:
       /^m\d(, m\d)? cannot connect to FOLLOWER: .*refused|^FOLLOWER .*cannot connect to it: .*refused/,
     also: ONE_MORE_FAILURE,
   },
   "the link to a follower is saturated": {
     proxied: true,
-    inject(scene) {
-      scene.links.set(scene.leader.name, scene.follower.name, { bytesPerSecond: 100_000 });
+    async inject(scene) {
+      await scene.hold("starved", scene.follower, { strength: 100_000, peers: [scene.leader] });
       scene.keepWriting(50_000);
     },
     cause: /^The link from LEADER to FOLLOWER is saturated/,
@@ -342,28 +315,28 @@ const FAULTS = {
     flags: () => SHORT_LOG,
     async inject(scene) {
       await scene.leaveBehind(scene.follower, 100, 100_000);
-      const { leader, follower, links } = scene;
-      links.set(leader.name, follower.name, { bytesPerSecond: 60_000 });
+      const { leader, follower } = scene;
+      await scene.hold("starved", follower, { strength: 60_000, peers: [leader] });
       follower.spawn(scene.flagsOf(follower));
     },
     cause: /^FOLLOWER is waiting for a snapshot from LEADER\. So far, .* of 1\d MB/,
   },
   "the members are too far apart for their timeouts": {
     proxied: true,
-    inject: (scene) => scene.setAllLinks({ delayMs: 220 }),
+    inject: (scene) => scene.hold("distant", scene.cluster.members, { strength: 220 }),
     cause: /^The round-trip time from m\d to m\d is [4-6]\d\d ms/,
   },
   "the disk of a follower hangs": {
-    inject(scene) {
-      scene.delaySyncs(scene.follower, "600s");
+    async inject(scene) {
+      await scene.hold("hung-disk", scene.follower);
       scene.keepWriting(10);
     },
     cause: /^The disk of FOLLOWER has not completed an fsync/,
     remedy: /cairn bench disk/,
   },
   "the disk of the leader is slow": {
-    inject(scene) {
-      scene.delaySyncs(scene.leader, "300ms");
+    async inject(scene) {
+      await scene.hold("slow-disk", scene.leader, { strength: 300 });
       scene.keepWriting(10);
     },
     cause: /^A disk is slow: recent fsyncs took at least [34]\d\d ms on LEADER\.$/,
@@ -371,26 +344,15 @@ const FAULTS = {
   },
   "all disks are slow": {
     electionMs: 1000,
-    inject(scene) {
-      for (const member of scene.cluster.members) scene.delaySyncs(member, "1200ms");
+    async inject(scene) {
+      await scene.hold("slow-disk", scene.cluster.members);
       scene.keepWriting(10);
     },
     cause: /^3 disks are .*slow.* took at least 1\d{3} ms on/,
     remedy: /share their storage/,
   },
   "a follower gets little CPU time": {
-    inject(scene) {
-      // A CPU limit also stops a process for the rest of each period.
-      let step = 0;
-      const timer = setInterval(
-        () => (step++ % 8 === 0 ? scene.follower.resume() : scene.follower.pause()),
-        100,
-      );
-      scene.onHeal(() => {
-        clearInterval(timer);
-        scene.follower.resume();
-      });
-    },
+    inject: (scene) => scene.hold("throttled", scene.follower),
     electionMs: 1200,
     cause: /^FOLLOWER is short of CPU time/,
     command: "cairn ctl top",
@@ -540,7 +502,7 @@ const HEALTHY = {
     proxied: true,
     flags: () => ["--heartbeat-interval=250", "--election-timeout=2500"],
     async prepare(scene) {
-      scene.setAllLinks({ delayMs: 150 });
+      await scene.hold("distant", scene.cluster.members, { strength: 150 });
       await scene.eventually(async () =>
         expect((await scene.operator.report()).notes).toMatchObject([{ check: "network" }]),
       );

@@ -8,8 +8,10 @@ import { existsSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { GrpcClient, method } from "../../conformance/differential/grpc-client.ts";
 import type { JsonObject } from "../../conformance/differential/plain.ts";
+import type { NetworkHost } from "../faults/network-host.ts";
 import { WAIT_MS } from "../limits.ts";
 import { type ExitStatus, isHealthy, MemberProcess } from "../member-process.ts";
+import type { SmallDisk } from "./small-disk.ts";
 
 const logTailCharacters = 3000;
 const statusMilliseconds = 5000;
@@ -21,6 +23,10 @@ export interface MemberPlace {
   readonly peerPort: number;
   /** What the others dial: the proxy's port, or the peer port itself. */
   readonly advertisedPort: number;
+  /** The member runs on loopback by default. */
+  readonly host?: NetworkHost | undefined;
+  /** The file system of the data directory, if that has its own. */
+  readonly disk?: SmallDisk | null;
 }
 
 export interface MemberStatus {
@@ -48,12 +54,24 @@ export class ClusterMember {
     return this.place.name;
   }
 
+  get host(): NetworkHost | undefined {
+    return this.place.host;
+  }
+
+  get disk(): SmallDisk | null {
+    return this.place.disk ?? null;
+  }
+
   get endpoint(): string {
-    return `127.0.0.1:${this.place.clientPort}`;
+    return `${this.host?.clientAddress ?? "127.0.0.1"}:${this.place.clientPort}`;
   }
 
   get advertisedPeerUrl(): string {
-    return `http://127.0.0.1:${this.place.advertisedPort}`;
+    return this.#peerUrl(this.place.advertisedPort);
+  }
+
+  #peerUrl(port: number): string {
+    return `http://${this.host?.peerAddress ?? "127.0.0.1"}:${port}`;
   }
 
   get dataDirectory(): string {
@@ -90,15 +108,16 @@ export class ClusterMember {
 
   spawn(flags: readonly string[]): void {
     if (this.isRunning) throw new Error(`${this.name} runs already`);
-    const { clientPort, peerPort, directory } = this.place;
-    const clientUrl = `http://127.0.0.1:${clientPort}`;
+    const { peerPort, directory } = this.place;
+    const clientUrl = `http://${this.endpoint}`;
     this.#child = new MemberProcess({
       command: [
+        ...(this.host?.wrapper ?? []),
         ...this.command,
         ...["--name", this.name],
         ...(flags.includes("--in-memory") ? [] : ["--data-dir", this.dataDirectory]),
         ...["--listen-client-urls", clientUrl, "--advertise-client-urls", clientUrl],
-        ...["--listen-peer-urls", `http://127.0.0.1:${peerPort}`],
+        ...["--listen-peer-urls", this.#peerUrl(peerPort)],
         ...["--initial-advertise-peer-urls", this.advertisedPeerUrl],
         ...flags,
       ],

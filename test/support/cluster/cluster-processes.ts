@@ -9,6 +9,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type Method, method } from "../../conformance/differential/grpc-client.ts";
 import type { Json, JsonObject } from "../../conformance/differential/plain.ts";
+import { NetworkHost } from "../faults/network-host.ts";
 import { WAIT_MS } from "../limits.ts";
 import { settle } from "../settle.ts";
 import { ClusterMember, type MemberStatus } from "./cluster-member.ts";
@@ -26,6 +27,8 @@ export interface ClusterOptions {
   readonly proxied?: boolean;
   /** The proxies do not look up which member dials, which is slow on a busy machine. `links` has no effect then. */
   readonly ignoresLinks?: boolean;
+  /** Instead of proxies, each member gets a network namespace. This process must have called `isolate`. */
+  readonly hosts?: boolean;
   readonly heartbeatMs?: number;
   readonly electionMs?: number;
   /** For every member, after those this file sets. */
@@ -74,7 +77,7 @@ export class ClusterProcesses {
 
   /** A member's place and proxy; no process yet. */
   async make(): Promise<ClusterMember> {
-    const { proxied, command, smallDisks } = this.options;
+    const { proxied, hosts, command, smallDisks } = this.options;
     const name = `m${++this.#made}`;
     const directory = join(this.directory, name);
     mkdirSync(directory);
@@ -83,7 +86,8 @@ export class ClusterProcesses {
     const clientPort = await freePort();
     const peerPort = await freePort();
     const advertisedPort = proxied ? await freePort() : peerPort;
-    const place = { name, directory, clientPort, peerPort, advertisedPort };
+    const host = hosts ? new NetworkHost(this.#made) : undefined;
+    const place = { name, directory, clientPort, peerPort, advertisedPort, host, disk };
     const member = new ClusterMember(place, command);
     this.members.push(member);
     if (proxied) await this.startProxy(member);
@@ -257,6 +261,7 @@ export class ClusterProcesses {
     await Promise.all(this.members.map((member) => member.kill()));
     for (const member of this.members) {
       member.close();
+      member.host?.remove();
       const { clientPort, peerPort, advertisedPort } = member.place;
       for (const port of [clientPort, peerPort, advertisedPort]) releasePort(port);
     }

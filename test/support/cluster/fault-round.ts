@@ -13,9 +13,10 @@ import {
   type FaultContext,
   type FaultName,
   faultNames,
-  faults,
+  isPossible,
   needsSmallDisks,
   recover,
+  runFault,
 } from "./faults.ts";
 import { currentRevision, HistoryReader } from "./history-reader.ts";
 import { RecordedLoad } from "./recorded-load.ts";
@@ -23,6 +24,7 @@ import { RecordedWatcher } from "./recorded-watch.ts";
 
 export interface RoundOptions {
   readonly command: readonly string[];
+  readonly kind?: MemberKind;
   readonly seed: number;
   /** These, or random ones until the time is over. */
   readonly faults: readonly FaultName[] | { readonly seconds: number };
@@ -56,13 +58,6 @@ const clientsByDefault = 8;
 const watchers = 2;
 const keys = 6;
 const pauseMsByDefault = 25;
-
-/** Snapshots often, and little of the log kept behind them, so that followers that were away need one. */
-export function snapshotFlags(kind: MemberKind): string[] {
-  const catchUp =
-    kind === "etcd" ? "--experimental-snapshot-catchup-entries" : "--snapshot-catchup-entries";
-  return ["--snapshot-count=100", `${catchUp}=20`];
-}
 
 export async function faultRound(options: RoundOptions): Promise<RoundResult> {
   const { electionMs = 500 } = options;
@@ -158,8 +153,8 @@ class FaultRound {
       return;
     }
     const endMs = performance.now() + asked.seconds * 1000;
-    const hasSmallDisks = this.#cluster.disks.size > 0;
-    const possible = faultNames.filter((name) => hasSmallDisks || !needsSmallDisks(name));
+    const { kind = "cairn" } = this.#options;
+    const possible = faultNames.filter((name) => isPossible(name, this.#cluster, kind));
     while (performance.now() < endMs) {
       await this.#fault(possible[this.#random.below(possible.length)]!);
       if (this.#random.chance(0.3)) await this.#compact();
@@ -175,7 +170,7 @@ class FaultRound {
       violate: (rule, message) => this.#violations.push({ rule, message }),
     };
     try {
-      await faults[name](context);
+      await runFault(context, name);
     } catch (failure) {
       throw new Error(`after "${name}": ${failure instanceof Error ? failure.message : failure}`);
     }

@@ -94,6 +94,28 @@ test("reset breaks connections, a delay delays", async () => {
   await until(() => state.closedA && state.closedB);
 });
 
+test("a caller whose dials are reset loses its connection before the other end does", async () => {
+  const links = new Links();
+  const { caller, got, state } = await pair(links);
+  caller.write("1");
+  await until(() => got.b === "1");
+  links.set("a", "b", { resetsDials: true });
+  await until(() => state.closedA);
+  expect(state.closedB).toBe(false);
+  links.heal();
+  await until(() => state.closedB);
+});
+
+test("what a slow link has queued arrives when it heals", async () => {
+  const links = new Links();
+  links.set("a", "b", { bytesPerSecond: 3000 });
+  const { caller, got } = await pair(links);
+  caller.write("x".repeat(900_000));
+  await until(() => got.b.length > 0);
+  links.heal();
+  await until(() => got.b.length === 900_000);
+});
+
 test("a slow link delivers the start of a large write long before its end", async () => {
   const links = new Links();
   links.set("a", "b", { bytesPerSecond: 3000 });

@@ -79,6 +79,8 @@ class Crossing {
   readonly #onGone: () => void;
   readonly #pipes: Pipe[] = [];
   #target: Socket | null = null;
+  /** Only the caller has been reset. The member learns of that when the link heals. */
+  #isHalfReset = false;
 
   constructor(options: CrossingOptions, onGone: () => void) {
     this.#options = options;
@@ -94,6 +96,13 @@ class Crossing {
     const back = links.of(member, caller);
     if (there.cut === "reset" || back.cut === "reset") {
       this.destroy();
+      return;
+    }
+    if (there.resetsDials || this.#isHalfReset) {
+      this.#isHalfReset = true;
+      for (const pipe of this.#pipes) pipe.stop();
+      if (there.resetsDials && this.#target !== null) this.#options.socket.destroy();
+      else this.destroy();
       return;
     }
     const isOpen = there.cut === "none" && back.cut === "none" && !there.dropsDials;
@@ -125,7 +134,9 @@ class Crossing {
   #closed(): void {
     const { caller, member, links, socket } = this.#options;
     const dropped =
-      links.of(caller, member).cut === "drop" || links.of(member, caller).cut === "drop";
+      this.#isHalfReset ||
+      links.of(caller, member).cut === "drop" ||
+      links.of(member, caller).cut === "drop";
     const bothGone = socket.destroyed && (this.#target?.destroyed ?? true);
     if (bothGone || !dropped) {
       // What was read before the end still has to arrive.
@@ -151,6 +162,7 @@ class Pipe {
   #lastDueMs = 0;
   #timer: ReturnType<typeof setTimeout> | null = null;
   #blocked = false;
+  #isStopped = false;
 
   constructor(from: Socket, to: Socket, link: () => ReturnType<Links["of"]>) {
     this.#from = from;
@@ -169,18 +181,22 @@ class Pipe {
   }
 
   stop(): void {
+    this.#isStopped = true;
     if (this.#timer !== null) clearTimeout(this.#timer);
     this.#timer = null;
     this.#pieces.length = 0;
   }
 
   pump(): void {
+    if (this.#isStopped) return;
     if (this.#timer !== null) clearTimeout(this.#timer);
     this.#timer = null;
     while (this.#pieces.length > 0 && !this.#blocked && this.#link().cut === "none") {
       const { chunk, dueMs } = this.#pieces[0]!;
       if (chunk !== null && chunk.length > this.#link().chunkBytesMax) break;
-      const waitMs = dueMs - performance.now();
+      // What a slow link has queued passes at once when it heals.
+      const { delayMs, bytesPerSecond } = this.#link();
+      const waitMs = delayMs === 0 && bytesPerSecond === 0 ? 0 : dueMs - performance.now();
       if (waitMs > 0) {
         this.#timer = setTimeout(() => this.pump(), waitMs);
         break;
@@ -193,12 +209,14 @@ class Pipe {
         this.#blocked = !this.#to.write(chunk);
       }
     }
+    if (this.#pieces.length === 0) this.#lastDueMs = 0;
     if (this.#queuedBytes < queuedBytesMax) this.#from.resume();
     else this.#from.pause();
     if (this.#pieces.length === 0 && this.#from.destroyed) this.#to.end();
   }
 
   #push(chunk: Buffer | null): void {
+    if (this.#isStopped) return;
     const { delayMs, bytesPerSecond, isGarbled } = this.#link();
     if (isGarbled && chunk !== null) chunk[Math.floor(Math.random() * chunk.length)]! ^= 0x55;
     if (chunk === null || bytesPerSecond === 0) {

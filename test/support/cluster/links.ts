@@ -15,15 +15,18 @@ export interface Link {
   readonly chunkBytesMax: number;
   /** Whether new connections hang, as behind a stateful firewall. */
   readonly dropsDials: boolean;
+  /** Whether the connections that the sender opens break at its end, as behind a rule that rejects outgoing traffic. */
+  readonly resetsDials: boolean;
 }
 
-const clear: Link = {
+export const CLEAR_LINK: Link = {
   cut: "none",
   delayMs: 0,
   bytesPerSecond: 0,
   isGarbled: false,
   chunkBytesMax: Infinity,
   dropsDials: false,
+  resetsDials: false,
 };
 
 export class Links {
@@ -31,7 +34,7 @@ export class Links {
   readonly #listeners = new Set<() => void>();
 
   of(from: string, to: string): Link {
-    return this.#links.get(`${from}>${to}`) ?? clear;
+    return this.#links.get(`${from}>${to}`) ?? CLEAR_LINK;
   }
 
   /** A cut one way only drops: a connection cannot break for one of its ends. */

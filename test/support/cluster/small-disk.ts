@@ -1,5 +1,4 @@
-// A small file system of its own for one member's data, so that it can be filled and frozen. Needs the right to mount;
-// without it there is none, and the faults limit the size of the process's files instead (prlimit).
+// A small file system of its own for one member's data, so that it can be filled and frozen. Needs the right to mount.
 
 import {
   closeSync,
@@ -88,6 +87,10 @@ export function mountSmallDisk(directory: string, sizeBytes = diskBytes): SmallD
   };
 }
 
+export function canCrawl(): boolean {
+  return existsSync(groups);
+}
+
 function runs(...words: readonly string[]): boolean {
   try {
     return Bun.spawnSync([...words]).exitCode === 0;
@@ -110,9 +113,4 @@ function writes(file: number, bytes: number): boolean {
   } catch {
     return false;
   }
-}
-
-/** Files of the process may not grow beyond this from now on; false when the limit cannot be set. */
-export function limitFileSize(pid: number, bytes: number): boolean {
-  return runs("prlimit", "--pid", String(pid), `--fsize=${bytes}:unlimited`);
 }

@@ -2,54 +2,14 @@
 import { existsSync, mkdirSync, readFileSync, rmdirSync, writeFileSync } from "node:fs";
 import { basename } from "node:path";
 import { mountSmallDisk, type SmallDisk } from "../../../support/cluster/small-disk.ts";
+import { run } from "../../../support/faults/system.ts";
 import type { Host } from "../cluster.ts";
-import { run } from "./system.ts";
 
 const GROUPS = "/sys/fs/cgroup";
 const IS_VERSION_2 = existsSync(`${GROUPS}/cgroup.controllers`);
 const VOLUME_BYTES = 4 * 2 ** 30;
 const READ_BYTES_MAX = 128 << 10;
 const CPU_PERIOD_MICROSECONDS = 100_000;
-
-/** A network namespace with one link for clients and one for peers. The benchmark's own namespace routes. */
-export class NetworkHost implements Host {
-  readonly clientAddress: string;
-  readonly peerAddress: string;
-  readonly wrapper: readonly string[];
-  readonly #name: string;
-
-  constructor(at: number) {
-    this.#name = `host${at}`;
-    run(`ip netns add ${this.#name}`);
-    run(`ip -n ${this.#name} link set lo up`);
-    this.clientAddress = this.#addLink("client", `10.1.${at}`);
-    this.peerAddress = this.#addLink("peer", `10.2.${at}`);
-    run(`ip -n ${this.#name} route add 10.2.0.0/16 via 10.2.${at}.1`);
-    this.wrapper = ["nsenter", `--net=/run/netns/${this.#name}`];
-  }
-
-  /** Limits the link to the peers in each direction. */
-  limitLink(megabitsPerSecond: number): void {
-    const queue = `root tbf rate ${megabitsPerSecond}mbit burst 32k latency 100ms`;
-    run(`tc qdisc add dev ${this.#name}peer ${queue}`);
-    run(`tc -n ${this.#name} qdisc add dev peer0 ${queue}`);
-  }
-
-  remove(): void {
-    for (const link of ["client", "peer"]) run(`ip link delete ${this.#name}${link}`);
-    run(`ip netns delete ${this.#name}`);
-  }
-
-  #addLink(link: string, network: string): string {
-    const name = this.#name;
-    run(`ip link add name ${name}${link} type veth peer name ${link}0 netns ${name}`);
-    run(`ip address add ${network}.1/24 dev ${name}${link}`);
-    run(`ip link set ${name}${link} up`);
-    run(`ip -n ${name} address add ${network}.2/24 dev ${link}0`);
-    run(`ip -n ${name} link set ${link}0 up`);
-    return `${network}.2`;
-  }
-}
 
 /** A control group of version 1 or 2. */
 class GroupHost implements Host {

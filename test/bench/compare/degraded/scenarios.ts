@@ -1,6 +1,7 @@
 /** The scenarios that `--only degraded` selects. Each runs once, on a new cluster of three members. */
+import { NetworkHost } from "../../../support/faults/network-host.ts";
 import type { Measurement, Row, Scenario } from "../workloads.ts";
-import { CpuHost, NetworkHost, VolumeHost } from "./hosts.ts";
+import { CpuHost, VolumeHost } from "./hosts.ts";
 import * as situations from "./situations.ts";
 
 const COMMON_ROWS: readonly Row[] = [

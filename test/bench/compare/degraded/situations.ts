@@ -2,10 +2,11 @@
 import { randomBytes, randomInt } from "node:crypto";
 import { availableParallelism } from "node:os";
 import type { Client } from "../../../../src/client/index.ts";
+import { hold } from "../../../support/faults/catalog.ts";
+import type { NetworkHost } from "../../../support/faults/network-host.ts";
 import { type Cluster, retry } from "../cluster.ts";
 import { type Figures, keyAt, VALUE } from "../load.ts";
-import { delaySyncs } from "../slow-disk.ts";
-import type { CpuHost, NetworkHost, VolumeHost } from "./hosts.ts";
+import type { CpuHost, VolumeHost } from "./hosts.ts";
 import { CALL, connect, observe } from "./observe.ts";
 import { afterSeconds, closedLoop, countedFrom, fixedRate, RETRY_MS } from "./operations.ts";
 
@@ -39,7 +40,8 @@ async function fill(cluster: Cluster, count: number, keysPerTxn: number): Promis
 export async function newMember(cluster: Cluster<NetworkHost>, scale: number): Promise<Figures> {
   const putsPerSecond = 600;
   await fill(cluster, 18_000 * scale, 1);
-  cluster.hostOf(cluster.urls.length).limitLink(20);
+  const learner = cluster.memberAt(cluster.urls.length);
+  await using _fault = await hold(cluster, "narrow-link", [learner], { strength: 20 });
   using client = connect(cluster);
   return await observe(cluster, async () => {
     let isOver = false;
@@ -58,7 +60,7 @@ export async function newMember(cluster: Cluster<NetworkHost>, scale: number): P
 export function allSlowDisks(cluster: Cluster, scale: number): Promise<Figures> {
   return observe(cluster, async () => {
     using client = connect(cluster);
-    await using _delay = await delaySyncs(cluster.pids, 1200);
+    await using _fault = await hold(cluster, "slow-disk", cluster.members, { strength: 1200 });
     return await closedLoop(4, afterSeconds(25 * scale), (index) => put(client, index));
   });
 }
@@ -71,7 +73,7 @@ function putOnSlowLinks(
 ): Promise<Figures> {
   return observe(cluster, async () => {
     using client = connect(cluster);
-    for (const host of cluster.hosts) host.limitLink(10);
+    await using _fault = await hold(cluster, "narrow-link", cluster.members, { strength: 10 });
     const write = (index: number) => put(client, index, randomBytes(valueBytes));
     const catchUp = async (url: string) => {
       using member = connect(cluster, url);
@@ -153,13 +155,10 @@ export function frozenVolume(cluster: Cluster<VolumeHost>, scale: number): Promi
     };
     await client.kv.put({ key: keyAt(0), value: VALUE });
     await Bun.sleep(SETTLE_MS);
-    const { volume } = cluster.hostOf(cluster.leader);
-    volume.freeze();
-    const figures = await closedLoop(1, afterSeconds(8 * scale), (index) =>
+    await using _fault = await hold(cluster, "frozen-volume", [cluster.memberAt(cluster.leader)]);
+    return await closedLoop(1, afterSeconds(8 * scale), (index) =>
       index % 10 === 0 ? probe() : get(),
     );
-    volume.thaw();
-    return figures;
   });
 }
 
@@ -197,8 +196,8 @@ export function oneSlowMember(role: "leader" | "follower", resource: "disk" | "l
       const load = (seconds: number) => closedLoop(16, afterSeconds(seconds * scale), write);
       await closedLoop(128, (index) => index >= 30_000 * scale, write);
       const healthy = await load(3);
-      if (resource === "disk") stack.use(await delaySyncs([cluster.pids[slow]!], 1200));
-      else cluster.hostOf(slow).limitLink(1);
+      const [fault, strength] = resource === "disk" ? ["slow-disk", 1200] : ["narrow-link", 1];
+      stack.use(await hold(cluster, fault, [cluster.memberAt(slow)], { strength }));
       const figures = await load(10);
       return { ...figures, keptPercent: (100 * figures.perSecond!) / healthy.perSecond! };
     };

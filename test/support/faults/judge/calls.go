@@ -1,0 +1,165 @@
+package main
+
+import (
+	"context"
+	"crypto/rand"
+	"sort"
+	"time"
+
+	clientv3 "go.etcd.io/etcd/client/v3"
+)
+
+const (
+	watchedPrefix = "/judge/watched/"
+	smallKey      = watchedPrefix + "small"
+	largeKey      = watchedPrefix + "large"
+	smallBytes    = 16
+	// Several packets of an ordinary network.
+	largeBytes = 6000
+)
+
+// A write is an acknowledged put of a watched key.
+type write struct {
+	revision     int64
+	acknowledged time.Time
+}
+
+type callRecord struct {
+	// When each call began, in seconds since the judge was ready.
+	Began  []float64 `json:"began"`
+	Failed []float64 `json:"failed"`
+	// When each successful call ended.
+	successes []time.Time
+}
+
+type errorRecord struct {
+	Count        int     `json:"count"`
+	FirstSeconds float64 `json:"firstSeconds"`
+	LastSeconds  float64 `json:"lastSeconds"`
+}
+
+type call func(context.Context, *clientv3.Client) error
+
+func (j *judge) startCalls() {
+	activities := []struct {
+		kind      string
+		perSecond int
+		call      call
+		client    *clientv3.Client
+	}{
+		{"put", 5, j.put(smallKey, smallBytes), j.connect()},
+		{"largePut", 2, j.put(largeKey, largeBytes), j.connect()},
+		{"read", 2, j.read, j.connect()},
+		{"serializableRead", 1, j.readSerializable, j.connect()},
+		{"newWatch", 1, openWatch, j.connect()},
+		{"grant", 1, j.grantExpiring, j.connect()},
+	}
+	j.locked(func() { j.start = time.Now() })
+	for _, each := range activities {
+		record := &callRecord{Failed: []float64{}}
+		j.kinds[each.kind] = record
+		j.every(time.Second/time.Duration(each.perSecond), func() {
+			j.measure(each.kind, record, each.call, each.client)
+		})
+	}
+	j.every(200*time.Millisecond, j.measureWatches)
+}
+
+// every starts an action on a fixed schedule, so that a call that hangs does not hold up the next one.
+func (j *judge) every(interval time.Duration, action func()) {
+	j.calls.Go(func() {
+		for due := time.Now(); j.running.Err() == nil; due = due.Add(interval) {
+			j.locked(func() { j.raise("judgeDelaySeconds", time.Since(due)) })
+			j.calls.Go(action)
+			time.Sleep(time.Until(due.Add(interval)))
+		}
+	})
+}
+
+func (j *judge) measure(kind string, record *callRecord, run call, client *clientv3.Client) {
+	began := time.Now()
+	ctx, cancel := context.WithTimeout(context.Background(), callTimeout)
+	defer cancel()
+	err := run(ctx, client)
+	j.locked(func() {
+		at := seconds(began.Sub(j.start))
+		record.Began = append(record.Began, at)
+		if err == nil {
+			record.successes = append(record.successes, time.Now())
+			return
+		}
+		record.Failed = append(record.Failed, at)
+		j.noteError(kind+": "+err.Error(), began)
+	})
+}
+
+// The caller holds the mutex.
+func (j *judge) noteError(text string, when time.Time) {
+	at := seconds(when.Sub(j.start))
+	record := j.errors[text]
+	if record == nil {
+		record = &errorRecord{FirstSeconds: at}
+		j.errors[text] = record
+	}
+	record.Count++
+	record.FirstSeconds = min(record.FirstSeconds, at)
+	record.LastSeconds = max(record.LastSeconds, at)
+}
+
+func (j *judge) put(key string, bytes int) call {
+	return func(ctx context.Context, client *clientv3.Client) error {
+		value := make([]byte, bytes)
+		rand.Read(value)
+		response, err := client.Put(ctx, key, string(value))
+		if err != nil {
+			return err
+		}
+		j.locked(func() {
+			revision := response.Header.Revision
+			at := j.firstWriteAfter(revision)
+			j.writes = append(j.writes, write{})
+			copy(j.writes[at+1:], j.writes[at:])
+			j.writes[at] = write{revision, time.Now()}
+		})
+		return nil
+	}
+}
+
+// The caller holds the mutex.
+func (j *judge) firstWriteAfter(revision int64) int {
+	return sort.Search(len(j.writes), func(at int) bool { return j.writes[at].revision > revision })
+}
+
+// lag returns for how long, at a moment, a later write than a revision had been acknowledged. The caller holds the mutex.
+func (j *judge) lag(revision int64, moment time.Time) time.Duration {
+	at := j.firstWriteAfter(revision)
+	if at == len(j.writes) {
+		return 0
+	}
+	return max(0, moment.Sub(j.writes[at].acknowledged))
+}
+
+// read is linearizable, and lists the keys of the leases that nobody renews.
+func (j *judge) read(ctx context.Context, client *clientv3.Client) error {
+	began := time.Now()
+	response, err := client.Get(ctx, expiringPrefix, clientv3.WithPrefix(), clientv3.WithKeysOnly())
+	if err != nil {
+		return err
+	}
+	j.locked(func() {
+		if j.lag(response.Header.Revision, began) > 0 {
+			j.figures["staleReads"]++
+		}
+		j.checkExpiring(response, began)
+	})
+	return nil
+}
+
+func (j *judge) readSerializable(ctx context.Context, client *clientv3.Client) error {
+	began := time.Now()
+	response, err := client.Get(ctx, smallKey, clientv3.WithSerializable())
+	if err == nil {
+		j.locked(func() { j.raise("serializableLagSeconds", j.lag(response.Header.Revision, began)) })
+	}
+	return err
+}
