@@ -25,6 +25,7 @@ export function campaignIfAllowed(core: RaftCore, kind: CampaignKind): Refusal |
   if (core.role.kind === "leader") return "already-leader";
   if (kind !== "transfer" && core.isBoundByLease()) return "lease-reads";
   if (!core.isPromotable()) return "not-a-voter";
+  if (kind !== "transfer" && core.ticks < core.campaignsDeferredUntilTick) return "resigned";
   // A committed change that is not applied yet may have changed the majority (thesis 4.1; in etcd
   // too, a change takes effect when it is applied).
   if (core.log.hasUnappliedMembershipChange()) return "membership-change-pending";

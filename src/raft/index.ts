@@ -10,6 +10,7 @@ export type { LogStorage } from "./log-storage.ts";
 export { MemoryLog } from "./log-storage.ts";
 export { LostLog } from "./lost-log.ts";
 export type { Message, Proposal, SnapshotMetadata } from "./message.ts";
+export { majorityOf } from "./quorum.ts";
 export { RaftMember } from "./raft-member.ts";
 export type {
   MemberProgress,

@@ -32,6 +32,9 @@ import {
 } from "./replication.ts";
 import type { Leader } from "./roles.ts";
 
+/** Election timeouts for which a leader that has resigned does not campaign. They allow for one split vote. */
+const RESIGNED_ELECTIONS = 4;
+
 /**
  * Makes this member the leader after it won an election. Its first entry commits those of older
  * terms (thesis 3.6.2).
@@ -217,6 +220,18 @@ export function transferLeadership(core: RaftCore, leader: Leader, target: bigin
   if (progress.match === core.log.lastIndex) handOver(core, leader);
   else sendAppend(core, target, progress, false);
   return null;
+}
+
+/**
+ * Steps down at once, and asks `successor` to campaign although it may lack the end of the log. If the successor loses,
+ * an ordinary election follows. This member has the longest log and would win that one, so it only votes for a while.
+ */
+export function resign(core: RaftCore, successor: bigint): void {
+  const { id: from, term, ticks, options } = core;
+  core.becomeFollower(term, 0n);
+  core.campaignsDeferredUntilTick = ticks + RESIGNED_ELECTIONS * options.electionTimeoutTicks;
+  if (isVoter(core.configuration, successor))
+    core.send({ kind: "timeout-now", from, to: successor, term });
 }
 
 /** Counts the entries that the member's own disk has now. */

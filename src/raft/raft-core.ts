@@ -38,6 +38,8 @@ export class RaftCore {
   isMember = false;
   /** See `RaftMember.suspendCampaigns`. */
   areCampaignsSuspended = false;
+  /** Tick before which a former leader campaigns only if it is asked to. */
+  campaignsDeferredUntilTick = 0;
   /** Ticks since the start, from 1 on, so that 0 can mean never. */
   ticks = 1;
   electionElapsedTicks = 0;

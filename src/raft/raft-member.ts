@@ -22,6 +22,7 @@ import {
   ownEntriesPersisted,
   proposeToLeader,
   readAtLeader,
+  resign,
   snapshotReported,
   transferLeadership,
 } from "./leader.ts";
@@ -129,6 +130,11 @@ export class RaftMember {
     if (to === 0n) return "no-leader";
     core.send({ kind: "transfer-leadership", from, to, term: 0, target });
     return null;
+  }
+
+  /** Gives up the leadership without replicating anything further. `successor` may be 0n. */
+  resign(successor: bigint): void {
+    if (this.#core.role.kind === "leader") resign(this.#core, successor);
   }
 
   /** Stops following the leader, so that others may be elected at once. Refused with lease reads. */

@@ -68,6 +68,7 @@ export type Refusal =
   | "last-voter"
   | "already-leader"
   | "disk-stalled"
+  | "resigned"
   | "lease-reads";
 
 /** Index of the appended entry, or the reason why there is none here. */

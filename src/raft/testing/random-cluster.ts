@@ -241,7 +241,9 @@ export class RandomCluster {
       this.#changeMembers(member);
     } else if (dice < 95) {
       this.#tickIfDue(member);
-      member.raft.transferLeadership(random.pick([...this.members.keys()]));
+      const successor = random.pick([...this.members.keys()]);
+      if (random.chance(0.3)) member.raft.resign(successor);
+      else member.raft.transferLeadership(successor);
     } else if (dice < 97) {
       this.#reportDown(member.raft.leader);
     } else if (dice < 98) {
