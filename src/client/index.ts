@@ -14,6 +14,7 @@ export {
   sendExpiringPut,
   sendExpiringTxn,
 } from "./expiring-write.ts";
+export { fromJson } from "./fetch/json-messages.ts";
 export { historyProblem, revisionAtRequest } from "./history.ts";
 export { type ChildrenRequest, childrenOf, type KeyChild } from "./key-tree.ts";
 export {

@@ -176,6 +176,8 @@ export class RunningMember {
   /** Called at a request to stop, which then also waits for the result. */
   onStopRequest: () => Promise<void> | undefined = () => undefined;
   #isAbandoned = false;
+  #isRefusing = false;
+  #defersToPeers = false;
   readonly #closed = Promise.withResolvers<void>();
   #removal: Timer | undefined;
   #isRemoved = false;
@@ -251,20 +253,37 @@ export class RunningMember {
     this.closeClients();
   }
 
-  /** Opens the client ports of a member that is still starting, for the requests that need no leader. */
+  /**
+   * Opens the client ports of a member that is still starting, for probes and its status. It takes no gRPC connections
+   * if its peers can serve them, because etcd's client sends a share of its writes to every member that does.
+   */
   serveEarly(cause: "no-quorum" | "catching-up" | "repair"): void {
     if (this.isServingClients || this.isStopping) return;
-    const { state, parts, memberId } = this.member;
-    // A member publishes its client URLs through the log before it serves for the first time.
-    const hasServed = (state.membership.member(memberId)?.clientUrls.length ?? 0) > 0;
-    parts.fence.earlyService =
-      cause === "no-quorum" ? cause : hasServed && cause !== "repair" ? "stale" : "empty";
+    const { state, parts } = this.member;
+    parts.fence.earlyService = cause === "no-quorum" ? cause : "outdated";
+    this.#defersToPeers =
+      cause === "catching-up" || (cause === "repair" && state.membership.count() > 1);
+    this.#updateRefusal();
     // A failure is reported when the member becomes ready and starts its listeners again.
     for (const each of this.#listeners.client) Promise.try(() => each.start()).catch(() => {});
   }
 
+  /** Admits all clients, because the member is ready. */
+  serveAll(): void {
+    this.member.parts.fence.earlyService = null;
+    this.isServingClients = true;
+    this.#defersToPeers = false;
+    this.#updateRefusal();
+  }
+
   /** Sends gRPC clients to other members, until it is called with false. */
   refuseClients(isRefusing: boolean): void {
+    this.#isRefusing = isRefusing;
+    this.#updateRefusal();
+  }
+
+  #updateRefusal(): void {
+    const isRefusing = this.#isRefusing || this.#defersToPeers;
     for (const listener of this.#listeners.client) listener.refuseClients(isRefusing);
   }
 

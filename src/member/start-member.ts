@@ -35,6 +35,9 @@ import { isSecureUrl } from "./settings/urls.ts";
  */
 export const EARLY_OPENING_MS = 3000;
 
+/** Election timeouts after which a follower that is not ready counts as catching up. */
+const CATCH_UP_ELECTIONS = 3;
+
 /** A start whose settings are checked. */
 export interface Start extends Environment {
   readonly host: MemberHost;
@@ -104,10 +107,14 @@ export async function serve(start: Start, running: RunningMember): Promise<boole
   await Promise.all(early.map((listener) => listener.start()));
   announceListeners(config, member.memberId, log);
   for (const listener of listeners.client) listener.openEarly(EARLY_OPENING_MS);
-  // A snapshot can take minutes, and a liveness probe must not restart the member in the meantime.
-  const serveEarly = (): void => running.serveEarly("catching-up");
-  member.parts.applyStall.onStall(serveEarly);
-  member.parts.applyStall.onSnapshotWait = serveEarly;
+  // Catching up can take minutes, and a liveness probe must not restart the member in the meantime.
+  member.parts.fitness.onTick(() => {
+    const { node, options } = member;
+    if (running.isServingClients || node.leader() === 0n || node.isLeader()) return;
+    const followingMs = options.clock.monotonicMs() - node.leaderSinceMs;
+    if (followingMs >= CATCH_UP_ELECTIONS * options.electionTimeoutMs)
+      running.serveEarly("catching-up");
+  });
   await peers.meet?.(member.edge);
   running.archive = archive?.attach(running) ?? null;
   const isReady = await becomeReady(start, running);
@@ -117,8 +124,7 @@ export async function serve(start: Start, running: RunningMember): Promise<boole
   const { client } = running.listeners;
   await Promise.all(client.map((listener) => listener.start()));
   if (!isReady) return true;
-  member.parts.fence.earlyService = null;
-  running.isServingClients = true;
+  running.serveAll();
   stopWhenIdle(running, config["idle-exit"], member.options.clock, log, host.stopped);
   announce(config, client, log);
   return true;

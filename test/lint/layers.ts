@@ -117,6 +117,7 @@ export const serverFolders: readonly string[] = [
   "requests",
   "audit",
   "quotas",
+  "fitness",
   "auth",
   "maintenance",
   "kv",

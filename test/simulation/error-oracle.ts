@@ -22,6 +22,7 @@ import { errDiskFull } from "../../src/server/quotas/waiting-writes.ts";
 import { CommandKind } from "../../src/state/machine/index.ts";
 import { type KvRequest, putsIn } from "./checkers/kv-operations.ts";
 import type { Violation } from "./checkers/violations.ts";
+import type { SimCluster } from "./sim-cluster.ts";
 import type { SimMember } from "./sim-member.ts";
 import type { SimUser } from "./sim-user.ts";
 import { outcomeOfError } from "./wire.ts";
@@ -43,17 +44,19 @@ export function authState({ member }: SimMember): string {
 
 /** Called in the member's process when it returns the error. */
 export function checkError(
+  cluster: SimCluster,
   member: SimMember,
   request: KvRequest,
   error: EtcdError,
   caller: Caller,
 ): Violation | null {
-  if (isJustified(member, request, error, caller)) return null;
+  if (isJustified(cluster, member, request, error, caller)) return null;
   const message = `${member.name} rejects a ${request.kind} without a reason: ${error.message}`;
   return { rule: "unjustified-error", message };
 }
 
 function isJustified(
+  cluster: SimCluster,
   simulated: SimMember,
   request: KvRequest,
   error: EtcdError,
@@ -75,7 +78,7 @@ function isJustified(
     case errNotSupportedForLearner:
       return !member.node.raft.configuration.voters.includes(member.memberId);
     case errNoLeader:
-      if (member.parts.applyStall.cause !== null) return true;
+      if (cluster.mayLag(simulated)) return true;
       // A deadline needs the clock of another voter, and a leader that can commit it.
       return (
         member.node.leader() === 0n ||

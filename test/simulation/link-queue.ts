@@ -9,6 +9,15 @@ interface Packet {
   readonly onSent: () => void;
 }
 
+/** A path that carries heartbeats, but no large packets or too little other data. */
+export interface BulkLimit {
+  readonly packetBytesMax?: number;
+  readonly bytesPerMs?: number;
+}
+
+/** A connection that has lost a packet carries nothing until the transport finds it silent, and dials again. */
+const SILENT_MS = 5000;
+
 export class LinkQueue {
   readonly #world: SimWorld;
   /** Queues that are not empty. */
@@ -16,13 +25,27 @@ export class LinkQueue {
   #bytesPerMs = Number.POSITIVE_INFINITY;
   #advancedMs = 0;
   #event: SimEvent | null = null;
+  #packetBytesMax = Number.POSITIVE_INFINITY;
+  #isBulkSilent = false;
+  /** The bottleneck that only bulk data and snapshots pass. */
+  #bulk: LinkQueue | null = null;
+  /** Called when the bulk connection ends after its silence. */
+  onBroken = () => {};
 
   constructor(world: SimWorld) {
     this.#world = world;
   }
 
   get isInstant(): boolean {
-    return this.#bytesPerMs === Number.POSITIVE_INFINITY && this.#queues.size === 0;
+    const isLimited = Number.isFinite(Math.min(this.#bytesPerMs, this.#packetBytesMax));
+    return !isLimited && this.#queues.size === 0 && this.#bulk?.isInstant !== false;
+  }
+
+  limitBulk({ packetBytesMax = Infinity, bytesPerMs = Infinity }: BulkLimit): void {
+    this.#packetBytesMax = packetBytesMax;
+    if (packetBytesMax === Infinity) this.#isBulkSilent = false;
+    if (bytesPerMs < Infinity) this.#bulk ??= new LinkQueue(this.#world);
+    this.#bulk?.setBandwidth(bytesPerMs);
   }
 
   setBandwidth(bytesPerMs: number): void {
@@ -31,9 +54,30 @@ export class LinkQueue {
     this.#schedule();
   }
 
-  /** Calls `onSent` when the last byte has left. */
-  send(connection: Connection, bytes: number, onSent: () => void): void {
-    if (this.isInstant) {
+  /** Calls `onSent` when the last byte has left. Returns false if the data is dropped. */
+  send(connection: Connection, bytes: number, onSent: () => void): boolean {
+    if (connection !== "urgent" && this.#drops(connection, bytes)) return false;
+    const enqueue = () => this.#enqueue(connection, bytes, onSent);
+    if (connection === "urgent" || this.#bulk === null) enqueue();
+    else this.#bulk.send(connection, bytes, enqueue);
+    return true;
+  }
+
+  #drops(connection: Connection, bytes: number): boolean {
+    const isLarge = bytes > this.#packetBytesMax;
+    if (connection === "snapshot") return isLarge;
+    if (isLarge && !this.#isBulkSilent) {
+      this.#isBulkSilent = true;
+      this.#world.after(SILENT_MS, () => {
+        this.#isBulkSilent = false;
+        this.onBroken();
+      });
+    }
+    return this.#isBulkSilent;
+  }
+
+  #enqueue(connection: Connection, bytes: number, onSent: () => void): void {
+    if (this.#bytesPerMs === Infinity && this.#queues.size === 0) {
       onSent();
       return;
     }

@@ -144,7 +144,7 @@ export class SimClient {
           this.#recorder.report(member.oracles.versions.checkRange(response.kvs ?? [], calledMs));
         }
       } else if (!(isKeyed && error instanceof AppliedWriteError)) {
-        this.#recorder.report(checkError(member, request, error!, caller));
+        this.#recorder.report(checkError(this.#cluster, member, request, error!, caller));
       }
       this.#world.after(this.#random.next() * WAY_MS_MAX, () => {
         if (isOver) return;

@@ -31,6 +31,8 @@ export interface ClusterParts {
 }
 
 const RESTART_MS_MAX = 3000;
+/** Time in which a member must catch up after a fault has ended. */
+const CATCH_UP_MS = 10_000;
 
 export class SimCluster {
   readonly members: SimMember[] = [];
@@ -138,9 +140,24 @@ export class SimCluster {
     return null;
   }
 
+  /** Returns whether a recent fault of the member's process, disk, memory or link to a leader may hold it back. */
+  mayLag(member: SimMember): boolean {
+    const { world, network } = this.#parts;
+    const sinceMs = world.nowMs - CATCH_UP_MS;
+    const leaders = this.members.filter((each) => each !== member && each.ledMs >= sinceMs);
+    return (
+      member.returnedMs >= sinceMs ||
+      member.disk.wasFaulty(sinceMs) ||
+      member.memory.wasShort() ||
+      leaders.some(({ name }) => network.wasFaulty(name, member.name, sinceMs))
+    );
+  }
+
   /** No leader may read without asking a quorum once a leader of a later term was elected. */
   #checkLeases(): void {
-    const term = this.leader()?.member?.node.term() ?? 0;
+    const leader = this.leader();
+    if (leader !== null) leader.ledMs = this.#parts.world.nowMs;
+    const term = leader?.member?.node.term() ?? 0;
     this.#latestLeaderTerm = Math.max(this.#latestLeaderTerm, term);
     for (const { name, member, process, isReplaced } of this.members) {
       // A paused process delivers its overdue ticks before it reads. A replaced member is fenced by the archive.

@@ -22,6 +22,8 @@ export class SimDisk extends FaultDisk {
   /** No sync ends before. */
   #stalledUntilMs = 0;
   #lastEndMs = 0;
+  /** End of the latest sync that a fault has delayed. */
+  #slowUntilMs = Number.NEGATIVE_INFINITY;
 
   constructor(process: SimProcess) {
     super();
@@ -44,6 +46,11 @@ export class SimDisk extends FaultDisk {
   recentCapacityBytes(): number {
     const { untilMs, capacityBytes } = this.#filled;
     return this.#process.world.nowMs < untilMs + 12_000 ? capacityBytes : this.sizeBytes;
+  }
+
+  /** Returns whether the disk has been slow, stalled or filled by another program since that time. */
+  wasFaulty(sinceMs: number): boolean {
+    return Math.max(this.#slowUntilMs, this.#filled.untilMs) >= sinceMs;
   }
 
   stall(durationMs: number): void {
@@ -112,6 +119,8 @@ export class SimDisk extends FaultDisk {
     const tookMs = 0.1 + draw * this.syncMsMax + (0.9 + 0.2 * draw) * this.slowSyncMs;
     // One after the other: `step` completes the oldest.
     this.#lastEndMs = Math.max(world.nowMs + tookMs, this.#stalledUntilMs, this.#lastEndMs);
+    if (this.slowSyncMs > 0 || this.#stalledUntilMs > world.nowMs)
+      this.#slowUntilMs = this.#lastEndMs;
     world.post(this.#process, this.#lastEndMs - world.nowMs, "disk", () => this.step());
   }
 }

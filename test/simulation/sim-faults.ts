@@ -10,6 +10,7 @@ import type { SimCluster } from "./sim-cluster.ts";
 import type { SimMember } from "./sim-member.ts";
 import type { SimNetwork } from "./sim-network.ts";
 import {
+  BULK_FAULTS,
   FAILOVER_FAULTS,
   FAULT_KINDS,
   type FaultKind,
@@ -21,6 +22,7 @@ import type { SimWorld } from "./sim-world.ts";
 /** A stopped leader's clients may wait so long that others are elected many times over. */
 const PAUSE_MS_MAX = 6000;
 const CUT_MS_MAX = 7000;
+const BULK_LIMIT_MS_MAX = 25_000;
 const REFUSAL_MS_MAX = 3000;
 /** What a failing disk refuses, once. The most common calls come several times. */
 const DISK_ERRORS: readonly DiskOperation[] = [
@@ -54,7 +56,7 @@ export class SimFaults {
   }
 
   start(): void {
-    for (const kind of [...FAULT_KINDS, ...MACHINE_FAULTS, ...FAILOVER_FAULTS]) {
+    for (const kind of [...FAULT_KINDS, ...MACHINE_FAULTS, ...FAILOVER_FAULTS, ...BULK_FAULTS]) {
       const intervalMs = this.#profile.faults[kind];
       if (intervalMs !== undefined) this.#plan(kind, intervalMs);
     }
@@ -107,6 +109,8 @@ export class SimFaults {
         return this.#partition();
       case "badLinks":
         return this.#badLinks();
+      case "limitBulk":
+        return this.#limitBulk();
       case "transfer":
         return this.#transfer();
       case "membership":
@@ -298,6 +302,27 @@ export class SimFaults {
       }
     }
     this.#healLater();
+    return true;
+  }
+
+  /** Strikes the leader, any member or all, in one direction or both. Other faults do not end it early. */
+  #limitBulk(): boolean {
+    const { members } = this.#cluster;
+    const random = this.#random;
+    const leader = this.#cluster.leader() ?? members[0]!;
+    const struck = random.pick([[leader], [leader], [random.pick(members)], members]);
+    const limit = random.pick([{ packetBytesMax: 100 + random.below(400) }, { bytesPerMs: 0.05 }]);
+    const direction = random.pick(["out", "in", "both"]);
+    const links = struck.flatMap(({ name }) =>
+      members.flatMap((other) => [
+        ...(direction === "in" ? [] : [[name, other.name]]),
+        ...(direction === "out" ? [] : [[other.name, name]]),
+      ]),
+    );
+    for (const [from, to] of links) this.#network.limitBulk(from, to, limit);
+    this.#world.after(random.below(BULK_LIMIT_MS_MAX), () => {
+      for (const [from, to] of links) this.#network.limitBulk(from, to, {});
+    });
     return true;
   }
 

@@ -74,6 +74,9 @@ export class SimMember {
   /** Its disk holds damage that the member must find. */
   isRotten = false;
   starts = 0;
+  /** The latest times at which it started or resumed, and at which it led. */
+  returnedMs = 0;
+  ledMs = Number.NEGATIVE_INFINITY;
   beginning: Beginning;
   /** Called at each start, before the member talks to its peers. */
   beforeStart: (member: Member, transport: SimTransport) => void = () => {};
@@ -125,6 +128,7 @@ export class SimMember {
   start(): void {
     if (this.isUp || this.isRetired) return;
     this.starts++;
+    this.returnedMs = this.#parts.world.nowMs;
     this.#parts.world.note(`start ${this.name}`);
     this.process.enter(() => this.#start());
   }
@@ -177,6 +181,7 @@ export class SimMember {
   }
 
   resume(): void {
+    this.returnedMs = this.#parts.world.nowMs;
     this.#parts.world.note(`resume ${this.name}`);
     this.process.resume();
   }

@@ -7,7 +7,7 @@
 import type { SeededRandom } from "../../src/io/testing/seeded-random.ts";
 import { laneOf, messageBytes } from "../../src/peer/index.ts";
 import type { Message } from "../../src/raft/index.ts";
-import { LinkQueue } from "./link-queue.ts";
+import { type BulkLimit, LinkQueue } from "./link-queue.ts";
 import type { SimTransport } from "./sim-transport.ts";
 import type { SimWorld } from "./sim-world.ts";
 
@@ -36,6 +36,8 @@ interface Link {
   /** Number of outages that currently reset the link's connections and refuse new ones. */
   refusals: number;
   lastArrivalMs: number;
+  /** Time at which the latest fault of the link ended. */
+  healedMs: number;
   readonly queue: LinkQueue;
 }
 
@@ -96,6 +98,7 @@ export class SimNetwork {
       this.#reset(second, first);
     }
     const change = (by: number) => {
+      this.#link(a, b).healedMs = this.world.nowMs;
       this.#link(a, b).refusals += by;
       this.#link(b, a).refusals += by;
       this.#connectionsChanged();
@@ -113,6 +116,7 @@ export class SimNetwork {
   heal(quality: LinkQuality = this.quality): void {
     this.quality = quality;
     for (const link of this.#links.values()) {
+      if (isFaulty(link)) link.healedMs = this.world.nowMs;
       link.isCut = false;
       link.quality = quality;
       link.queue.setBandwidth(Number.POSITIVE_INFINITY);
@@ -122,6 +126,23 @@ export class SimNetwork {
 
   degrade(from: string, to: string, quality: LinkQuality): void {
     this.#link(from, to).quality = quality;
+  }
+
+  /** Limits the bulk data from one member to another, while heartbeats pass. */
+  limitBulk(from: string, to: string, limit: BulkLimit): void {
+    this.world.note(`bulk ${from}>${to} ${JSON.stringify(limit)}`);
+    this.#link(from, to).healedMs = this.world.nowMs;
+    this.queue(from, to).limitBulk(limit);
+  }
+
+  liftBulkLimits(): void {
+    for (const link of this.#links.values()) link.queue.limitBulk({});
+  }
+
+  /** Returns whether either direction between two members has had a fault since that time. */
+  wasFaulty(a: string, b: string, sinceMs: number): boolean {
+    const links = [this.#link(a, b), this.#link(b, a)];
+    return links.some((link) => isFaulty(link) || link.healedMs >= sinceMs);
   }
 
   queue(from: string, to: string): LinkQueue {
@@ -187,7 +208,12 @@ export class SimNetwork {
     let link = this.#links.get(key);
     if (link === undefined) {
       const queue = new LinkQueue(this.world);
-      link = { quality: this.quality, isCut: false, refusals: 0, lastArrivalMs: 0, queue };
+      const { quality } = this;
+      link = { quality, isCut: false, refusals: 0, lastArrivalMs: 0, healedMs: -Infinity, queue };
+      queue.onBroken = () => {
+        const ends = [from, to].map((end) => [...this.#endpoints.values()].find(isNamed(end)));
+        if (ends[1] !== undefined) ends[0]?.connectionBroke(ends[1].memberId);
+      };
       this.#links.set(key, link);
     }
     return link;
@@ -219,6 +245,15 @@ export class SimNetwork {
 
 function isOpen({ isCut, refusals }: Link): boolean {
   return !isCut && refusals === 0;
+}
+
+function isFaulty(link: Link): boolean {
+  const { loss, delayMsMin, delayMsMean } = link.quality;
+  return !isOpen(link) || !link.queue.isInstant || loss > 0 || delayMsMin + delayMsMean > 50;
+}
+
+function isNamed(name: string) {
+  return (endpoint: SimTransport) => endpoint.name === name;
 }
 
 /** Returns the two endpoints of a pair in both orders, or nothing if one of them is gone. */

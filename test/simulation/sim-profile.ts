@@ -54,8 +54,14 @@ export const MACHINE_FAULTS = ["vanish", "succeed"] as const;
 /** Faults that make members report their leader as down, rightly or wrongly. */
 export const FAILOVER_FAULTS = ["killLeader", "refuseLeader", "refuseLink"] as const;
 
+/** Links of one member or of all that drop or starve only bulk data. */
+export const BULK_FAULTS = ["limitBulk"] as const;
+
 export type FaultKind =
-  (typeof FAULT_KINDS)[number] | (typeof MACHINE_FAULTS)[number] | (typeof FAILOVER_FAULTS)[number];
+  | (typeof BULK_FAULTS)[number]
+  | (typeof FAULT_KINDS)[number]
+  | (typeof MACHINE_FAULTS)[number]
+  | (typeof FAILOVER_FAULTS)[number];
 
 export interface Profile {
   readonly name: string;
@@ -115,6 +121,10 @@ const ARCHIVE_SHARE = 0.07;
 const FAILOVER = "failover";
 const FAILOVER_SHARE = 0.3;
 
+/** Runs with links that limit bulk data, in addition to the other faults. They are drawn apart too. */
+const BULK = "bulk";
+const BULK_SHARE = 0.1;
+
 /** Runs whose only fault is lasting slowness, so that progress can be demanded all the time. */
 const SLOW = "slow";
 const SLOW_SHARE = 0.1;
@@ -133,10 +143,20 @@ export function profileOf(seed: number, wanted?: string): Profile {
   if (SLOW_FOCUSES.includes(slowFocus)) return slowProfile(seed, slowFocus);
   const random = new SeededRandom(Math.imul(seed, 0xc2b2ae35) ^ 0x27d4eb2f);
   const hasArchive = random.chance(ARCHIVE_SHARE) || wanted === ARCHIVE;
-  const plain = plainProfile(seed, wanted === ARCHIVE || wanted === FAILOVER ? undefined : wanted);
+  const plain = plainProfile(seed, [ARCHIVE, FAILOVER, BULK].includes(wanted) ? undefined : wanted);
   const profile = hasArchive ? withArchive(random, plain) : plain;
   const hasFailovers = random.chance(FAILOVER_SHARE) && profile.name !== "calm";
-  return hasFailovers || wanted === FAILOVER ? withFailovers(random, profile) : profile;
+  const failing = hasFailovers || wanted === FAILOVER ? withFailovers(random, profile) : profile;
+  const hasBulkLimits =
+    wanted === undefined && profile.name !== "calm" && random.chance(BULK_SHARE);
+  return hasBulkLimits || wanted === BULK ? withBulkLimits(failing) : failing;
+}
+
+/** A leader gives way only after a request timeout, so these runs are longer. */
+function withBulkLimits(profile: Profile): Profile {
+  if (profile.size === 1) return profile;
+  const durationMs = Math.max(profile.durationMs, 30_000);
+  return { ...profile, durationMs, faults: { ...profile.faults, limitBulk: durationMs / 3 } };
 }
 
 function slowProfile(seed: number, focus: SlowFocus): Profile {

@@ -253,6 +253,7 @@ class SimRun {
     this.#world.note("settle");
     this.#faults.stop();
     this.#network.heal(GOOD_LINK);
+    this.#network.liftBulkLimits();
     if (this.#archive !== null) this.#archive.store.quality = GOOD_STORE;
     for (const client of this.#clients) client.stop();
     this.#auth?.operator.stop();

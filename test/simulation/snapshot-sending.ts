@@ -112,7 +112,7 @@ export class SnapshotSending {
     }
     const { network, name } = this.#from;
     attempt.isBusy = true;
-    network.queue(name, attempt.to.name).send("snapshot", bytes, () => {
+    const isSent = network.queue(name, attempt.to.name).send("snapshot", bytes, () => {
       attempt.isBusy = false;
       attempt.progress++;
       this.#toReceiver(attempt, () => {
@@ -120,6 +120,7 @@ export class SnapshotSending {
         this.#toSender(attempt, () => this.#sendFrom(attempt, offset + bytes));
       });
     });
+    if (!isSent) attempt.isBusy = false;
   }
 
   /** False when there is no connection; what is lost on the way breaks it, and `#watch` notices. */

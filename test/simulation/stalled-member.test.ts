@@ -112,7 +112,7 @@ test("members whose syncs all take between 0.5 and 3 seconds stay ready", async 
   const { members } = quiet.cluster;
   for (const { disk } of members) Object.assign(disk, { slowSyncMs: 500, syncMsMax: 2500 });
   const isUnready = ({ member }) =>
-    member.parts.applyStall.cause !== null || member.services.health.stalledDiskMs() > 0;
+    member.parts.fitness.cause !== null || member.services.health.stalledDiskMs() > 0;
   for (let write = 0; write < 100; write++) {
     await send(leader, "Put", { key });
     expect([write, members.some(isUnready)]).toEqual([write, false]);

@@ -100,7 +100,11 @@ class SimListener implements MemberListener {
   #isRefusing = false;
 
   get isOpen(): boolean {
-    return this.#isStarted && !this.#isStopped && !this.#isRefusing;
+    return this.servesProbes && !this.#isRefusing;
+  }
+
+  get servesProbes(): boolean {
+    return this.#isStarted && !this.#isStopped;
   }
 
   /** No request is read before `start`, so a simulated client cannot tell whether the port is open. */
@@ -176,6 +180,10 @@ export abstract class SupervisedMember {
 
   get isListening(): boolean {
     return this.#clientPort.isOpen;
+  }
+
+  get servesProbes(): boolean {
+    return this.#clientPort.servesProbes;
   }
 
   get isStopping(): boolean {

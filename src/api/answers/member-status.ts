@@ -80,6 +80,9 @@ export const memberStatus = z.strictObject({
   isCutOff: z
     .boolean()
     .check(z.describe("Whether this member knows the leader but has no connection to it.")),
+  isCatchingUp: z
+    .optional(z.boolean())
+    .check(z.describe("Present while a starting member catches up, and serves no keys.")),
   isLearner: z.boolean(),
   voters: z.int(),
   connectedVoters: z

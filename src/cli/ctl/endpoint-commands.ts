@@ -1,7 +1,7 @@
 /** `endpoint`: health, status and hashkv, for each endpoint separately. */
-import { AlarmType, EtcdError, errPermissionDenied } from "../../api/index.ts";
+import { AlarmType, EtcdError, errPermissionDenied, type StatusResponse } from "../../api/index.ts";
 import { utf8 } from "../../base/bytes.ts";
-import type { Client } from "../../client/index.ts";
+import { type Client, fromJson } from "../../client/index.ts";
 import {
   boolFlag,
   type Command,
@@ -12,10 +12,11 @@ import {
   int64Flag,
 } from "../args/index.ts";
 import type { ControlContext } from "./context.ts";
+import { CATCHING_UP, isCatchingUp, memberPage } from "./member-page.ts";
 import { alarmName } from "./printers/alarm-text.ts";
 import { expiryWarnings } from "./printers/expiry-text.ts";
 import type { EndpointHash, EndpointHealth, EndpointStatus } from "./printers/printer.ts";
-import { errorText, type Session, withSession } from "./session.ts";
+import { errorText, isLostAnswer, type Session, withSession } from "./session.ts";
 
 const health: Command<ControlContext> = {
   name: "health",
@@ -58,10 +59,7 @@ const status: Command<ControlContext> = {
       let failed = false;
       for (const endpoint of await chosenEndpoints(session, flags)) {
         try {
-          const answer = await onlyWith(session, endpoint, (client) =>
-            client.maintenance.status({}, session.bounded),
-          );
-          answers.push({ endpoint, status: answer });
+          answers.push({ endpoint, status: await statusOf(session, endpoint) });
         } catch (error) {
           failed = true;
           complain(context, `Failed to get the status of endpoint ${endpoint}`, error);
@@ -78,6 +76,21 @@ const status: Command<ControlContext> = {
     });
   },
 };
+
+/** A starting member that catches up takes no gRPC connections, but responds through the JSON gateway. */
+async function statusOf(session: Session, endpoint: string): Promise<StatusResponse> {
+  try {
+    return await onlyWith(session, endpoint, (client) =>
+      client.maintenance.status({}, session.bounded),
+    );
+  } catch (error) {
+    if (!isLostAnswer(error) || !(await isCatchingUp(session, endpoint))) throw error;
+    const request = { method: "POST", body: utf8("{}") };
+    const page = await memberPage(session, endpoint, "/v3/maintenance/status", request);
+    if (page.status !== 200) throw new Error(CATCHING_UP);
+    return fromJson("etcdserverpb.StatusResponse", JSON.parse(page.text)) as never;
+  }
+}
 
 const hashKv: Command<ControlContext> = {
   name: "hashkv",

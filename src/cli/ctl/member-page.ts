@@ -9,6 +9,7 @@ import { proxyFor } from "./http-proxy.ts";
 import type { Session } from "./session.ts";
 
 const PAGE_TIMEOUT_MS = 10_000;
+export const NO_RESPONSE: RegExp = /refused|deadline exceeded|timeout|timed out/;
 
 export interface MemberPage {
   /** HTTP status; 0 if the member did not answer, and `text` has the reason. */
@@ -52,6 +53,16 @@ export async function memberPage(
   } catch (error) {
     return { status: 0, text: failureText(parsed.endpoint, error as FetchError), dateMs: null };
   }
+}
+
+export const CATCHING_UP = "the member is starting, and catches up with the cluster";
+
+/** Returns whether a member has closed the session's connection because it is starting and catches up. */
+export async function isCatchingUp(session: Session, endpoint: string): Promise<boolean> {
+  // Another request to an endpoint that is down or silent would only delay the error.
+  if (NO_RESPONSE.test(session.failures.get(endpoint) ?? "timeout")) return false;
+  const { status, text } = await memberPage(session, endpoint, "/status");
+  return status === 200 && text.includes('"isCatchingUp":true');
 }
 
 type FetchError = Error & { readonly code?: string };

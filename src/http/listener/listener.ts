@@ -283,7 +283,7 @@ export class Listener implements SessionServices {
     );
     const server = createTlsServer({
       ...tls.material.context,
-      ALPNProtocols: this.#options.isHttp1Only === true ? ["http/1.1"] : ["h2", "http/1.1"],
+      ALPNCallback: ({ protocols }) => this.#protocols().find((each) => protocols.includes(each)),
       // `Handshakes` has the timeout. The runtime's timer would count the pauses of this process.
       handshakeTimeout: 2 ** 31 - 1,
     });
@@ -295,6 +295,12 @@ export class Listener implements SessionServices {
     server.on("secureConnection", (socket: TLSSocket) => this.#onSecure(socket));
     server.on("tlsClientError", (error, socket) => this.#onRejected(error, socket));
     return server;
+  }
+
+  /** Returns the protocols in the order of preference. Probes such as the kubelet's offer both, and gRPC only h2. */
+  #protocols(): readonly string[] {
+    if (this.#options.isHttp1Only === true) return ["http/1.1"];
+    return this.#isRefusing ? ["http/1.1", "h2"] : ["h2", "http/1.1"];
   }
 
   #onRejected(error: Error, socket: Socket): void {

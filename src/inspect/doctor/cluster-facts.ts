@@ -12,6 +12,8 @@ export interface MemberFacts {
   readonly clientUrls: readonly string[];
   /** Null if it answers; else the reason why it does not. */
   readonly problem: string | null;
+  /** Whether it is starting, and takes no gRPC connections until it has caught up. */
+  readonly isCatchingUp?: boolean;
   /** Null if neither the member nor one of its peers has provided it. */
   readonly report: MemberReport | null;
 }

@@ -23,7 +23,7 @@ export {
   UNKNOWN,
 } from "./member-report.ts";
 export { lostQuorumFinding, noLeaderFinding } from "./quorum-checks.ts";
-export { cutOffFinding } from "./replication-checks.ts";
+export { catchingUpFinding, cutOffFinding } from "./replication-checks.ts";
 export { FREE_INODES_MIN, waitingForSpaceFinding } from "./room-checks.ts";
 export { clientCertificateFinding } from "./security-checks.ts";
 export { needsPrefixes } from "./space-checks.ts";

@@ -16,7 +16,7 @@ import { type ClusterCheck, nameOf, namesOf, reporting } from "./member-check.ts
 import { hasDiverged } from "./one-history.ts";
 import { hasPeerFinding } from "./peer-checks.ts";
 import { lacksDescriptors, loggedErrorFindings } from "./process-checks.ts";
-import { snapshotFinding } from "./replication-checks.ts";
+import { catchingUpFinding, snapshotFinding } from "./replication-checks.ts";
 import { isWaitingForSpace } from "./room-checks.ts";
 import { emptyMemberFinding, isSelfManaged, survivorOf } from "./self-managed-checks.ts";
 import { connectionRemedy } from "./unreachable.ts";
@@ -76,6 +76,7 @@ function absenceFinding(member: MemberFacts, facts: ClusterFacts): Finding {
     const remedy = "If this persists, check whether the member is frozen or overloaded.";
     return { severity: "risk", what, remedy, isSymptom: true };
   }
+  if (member.isCatchingUp) return catchingUpFinding(nameOf(member));
   if (mayFollow(member, facts)) {
     const what = `Learner ${id} has no name. Either it has never started, or it is a \`cairn follow\` process.`;
     const remedy = `Keep it if a migration to cairn is in progress. Otherwise run: cairn ctl member remove ${id}`;

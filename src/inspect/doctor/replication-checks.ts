@@ -46,6 +46,12 @@ export function cutOffFinding(subject: string): Finding {
   return { severity: "fault", what, remedy, isSymptom: true };
 }
 
+export function catchingUpFinding(subject: string): Finding {
+  const what = `${subject} is starting, and serves no clients until it has caught up with the cluster.`;
+  const remedy = `${DO_NOT_STOP} If it does not, read the end of its log.`;
+  return { severity: "risk", what, remedy, isSymptom: true };
+}
+
 export const leader: ClusterCheck = each(
   "leader",
   "Can every member reach the leader?",

@@ -11,7 +11,7 @@ type MemberPages = Readonly<Record<"client" | "metrics", FetchHandler>>;
 
 const PROBE_TARGET = /^\/(health|livez|readyz|metrics)(\?|$)/;
 /** Paths that are public or pass the call gate. Others decide by the member's state who may see the cluster. */
-const STATELESS_PATH = /^\/(version$|(livez|readyz|v3|v3alpha|v3beta)\/)/;
+const STATELESS_PATH = /^\/((version|status)$|(livez|readyz|v3|v3alpha|v3beta)\/)/;
 
 export function latePages(parts: PageParts): MemberPages {
   let probes: Promise<ProbePages> | null = null;

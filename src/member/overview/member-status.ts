@@ -24,8 +24,9 @@ export function readMemberStatus(
   const isConnected = ({ id }: Member): boolean =>
     id === memberId || !Number.isNaN(transport.activeSinceMs(id));
   const user = access.isOn() ? access.userName(context) || null : null;
-  // Like MemberList, the addresses of members require a login.
-  const isAnonymous = access.isOn() && user === null;
+  // Like MemberList, the addresses of members require a login, which outdated access rules cannot verify.
+  const isCatchingUp = member.awaitsState();
+  const isAnonymous = isCatchingUp || (access.isOn() && user === null);
   const listed = isAnonymous ? [] : members;
   const alarms = state.alarms.list().map(({ type }) => ALARM_NAMES.get(type) ?? String(type));
   return {
@@ -34,6 +35,7 @@ export function readMemberStatus(
     name: config.name,
     hasLeader: api.health.hasLeader(),
     isCutOff: isCutOff({ member, transport }),
+    isCatchingUp: isCatchingUp || undefined,
     isLearner: member.followsEtcd || api.health.isLearner(),
     voters: voters.length,
     connectedVoters: voters.filter(isConnected).length,
@@ -44,7 +46,7 @@ export function readMemberStatus(
     awaitsRestore: isAnonymous ? undefined : member.awaitsRestore(),
     management: managementOf({ member, config }) ?? undefined,
     user,
-    isRoot: !access.isOn() || access.refuse(context, "root") === null,
+    isRoot: !isCatchingUp && (!access.isOn() || access.refuse(context, "root") === null),
     peerProblems: isAnonymous ? [] : peerProblemsOf({ member, config, transport }),
     otherMembers: listed
       .filter(({ id, clientUrls }) => id !== memberId && clientUrls.length > 0)

@@ -1,5 +1,4 @@
 import { describe, expect, mock, test } from "bun:test";
-import { silentLogger } from "../../io/index.ts";
 import { RecordingLogger } from "../../io/testing/recording-logger.ts";
 import { SimClock } from "../../io/testing/sim-clock.ts";
 import { DiskGuard } from "./disk-guard.ts";
@@ -40,8 +39,6 @@ function start(own, others = [], given = {}) {
     largestCostBytes: 0,
     revision: 9,
     compactRevision: 5,
-    isLeader: false,
-    leader: 1n,
     ...given,
   };
   const [clock, logger] = [new SimClock(), new RecordingLogger()];
@@ -49,12 +46,6 @@ function start(own, others = [], given = {}) {
   const volumes = [volumeOf("database", disk(Infinity)), volume];
   const peer = (id) => others[Number(id) - 2];
   const voters = [own, ...others].map((_, i) => BigInt(i + 1));
-  const raft = {
-    configuration: { voters },
-    leader: 2n,
-    matchOf: () => 1,
-    transferLeadership: mock(),
-  };
   const parts = {
     account: gettersOf(facts, {
       measureDisk: mock(),
@@ -72,13 +63,8 @@ function start(own, others = [], given = {}) {
     waiting: gettersOf(facts),
     store: gettersOf(facts),
     wal: { writtenBytes: 100 },
-    leadership: {
-      node: gettersOf(facts, { memberId: 1n, raft }),
-      transport: { activeSinceMs: (id) => (peer(id) === DOWN ? Number.NaN : 0) },
-      clock,
-      logger: silentLogger,
-      wake: mock(),
-    },
+    node: { memberId: 1n, raft: { configuration: { voters } } },
+    wake: mock(),
     clock,
     logger,
     isConnectedPeer: (id) => peer(id) !== DOWN,
@@ -95,7 +81,7 @@ function start(own, others = [], given = {}) {
     return length;
   };
   parts.account.measureDisk.mockClear();
-  return { ...parts, guard, facts, volume, raft, measuredWithin };
+  return { ...parts, guard, facts, volume, measuredWithin };
 }
 
 describe("the room of a quorum", () => {
@@ -127,8 +113,8 @@ describe("the room of a quorum", () => {
   });
 
   test("a learner without connected voters goes by its own disk", () => {
-    const { guard, raft } = start(disk(0), [DOWN]);
-    raft.configuration.voters.shift();
+    const { guard, node } = start(disk(0), [DOWN]);
+    node.raft.configuration.voters.shift();
     expect(guard.stateFor(0)).toBe(full);
   });
 
@@ -243,14 +229,14 @@ describe("measuring", () => {
   });
 
   test("the Raft loop is woken when entries are no longer held", () => {
-    const { guard, facts, relief, leadership } = start(disk(0));
+    const { guard, facts, relief, wake } = start(disk(0));
     const wakes = [true, true, false, false].map((holdsEntries) => {
       relief.relieve = () => {
         facts.holdsEntries = holdsEntries;
         return full;
       };
       guard.measure();
-      return leadership.wake.mock.calls.length;
+      return wake.mock.calls.length;
     });
     expect(wakes).toEqual([0, 0, 1, 1]);
   });
@@ -301,42 +287,17 @@ describe("what the operator sees", () => {
   });
 });
 
-describe("leadership", () => {
-  test.each([
-    ["goes to a voter with room", disk(0), [disk(0), disk(1), SILENT, SILENT], [3n]],
-    ["goes to a voter without a report", disk(0, needsCompaction), [SILENT, SILENT], [2n]],
-    ["stays while space is being freed", disk(0, freeing), [SILENT, SILENT], []],
-    ["stays if only a large write lacks room", disk(1, full), [SILENT, SILENT], []],
-    ["stays if writes are rejected anyway", disk(0), [disk(0), SILENT], []],
-  ])("%s", (_, own, others, targets) => {
-    const { clock, raft } = start(own, others, { isLeader: true });
-    clock.advance(9999);
-    expect(raft.transferLeadership.mock.calls.flat()).toEqual(targets);
-    clock.advance(1);
-    expect(raft.transferLeadership).toHaveBeenCalledTimes(2 * targets.length);
-  });
-
-  test.each([false, true])(
-    "is passed on right after an election, unless the member stops (%p)",
-    (stops) => {
-      const { guard, facts, clock, raft } = start(disk(0), [SILENT, SILENT]);
-      clock.advance(0);
-      facts.isLeader = true;
-      guard.measure();
-      if (stops) guard.stop();
-      clock.advance(0);
-      expect(raft.transferLeadership).toHaveBeenCalledTimes(stops ? 0 : 1);
-    },
-  );
+test.each([
+  ["a quorum has room", disk(0), [disk(0), disk(1), SILENT, SILENT], true],
+  ["the others send no reports", disk(0, needsCompaction), [SILENT, SILENT], true],
+  ["space is being freed", disk(0, freeing), [SILENT, SILENT], false],
+  ["only a large write lacks room", disk(1, full), [SILENT, SILENT], false],
+  ["writes are rejected anyway", disk(0), [disk(0), SILENT], false],
+])("a member knows whether writes use up its reserve if %s", (_, own, others, expected) => {
+  expect(start(own, others).guard.isFullBesideQuorum()).toBe(expected);
 });
 
-test("a full leader without a successor transfers its leadership as soon as there is one", () => {
-  const { guard, facts, clock, raft, leadership } = start(disk(0), [disk(1), disk(1)]);
-  facts.isLeader = true;
-  for (const activeSinceMs of [Number.NaN, 0]) {
-    leadership.transport.activeSinceMs = () => activeSinceMs;
-    guard.measure();
-    clock.advance(0);
-  }
-  expect(raft.transferLeadership.mock.calls).toEqual([[2n]]);
+test("only a peer that has reported a full disk lacks room", () => {
+  const { guard } = start(disk(0), [disk(0), disk(1), SILENT]);
+  expect([2n, 3n, 4n].map((peer) => guard.lacksRoom(peer))).toEqual([true, false, false]);
 });

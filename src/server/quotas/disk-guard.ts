@@ -4,7 +4,7 @@
  */
 import type { DiskSample, EtcdError } from "../../api/index.ts";
 import type { Clock, Logger, Timer } from "../../io/index.ts";
-import { bestSuccessor, type HandOverParts, handOver } from "../replication/hand-over.ts";
+import type { RaftNode } from "../replication/raft-node.ts";
 import type { DiskRelief } from "./disk-relief.ts";
 import { type FreeSpace, UNMEASURED_BYTES_MAX } from "./free-space.ts";
 import {
@@ -26,7 +26,9 @@ export interface DiskGuardParts {
   readonly waiting: WaitingWrites;
   readonly store: { revision(): number; compactRevision(): number };
   readonly wal: { readonly writtenBytes: number };
-  readonly leadership: HandOverParts;
+  readonly node: RaftNode;
+  /** Schedules a turn of the raft loop. */
+  readonly wake: () => void;
   readonly clock: Clock;
   readonly logger: Logger;
   readonly isConnectedPeer: (memberId: bigint) => boolean;
@@ -34,7 +36,7 @@ export interface DiskGuardParts {
 
 const IDLE_INTERVAL_MS = 1000;
 const BUSY_INTERVAL_MS = 50;
-/** Minimum time between two warnings, and between two attempts to transfer leadership. */
+/** Minimum time between two warnings. */
 const REPEAT_MS = 10_000;
 /** The reserve covers one write of this size, so that a member is full for all ordinary writes or for none. */
 const COVERED_WRITE_BYTES = 1600 * 1024;
@@ -54,7 +56,6 @@ export class DiskGuard {
   #idleTimer: Timer | null = null;
   #busyTimer: Timer | null = null;
   #nextWarningMs = 0;
-  #nextHandOverMs = 0;
   #lacksInodes = false;
   #isRunning = false;
 
@@ -112,7 +113,7 @@ export class DiskGuard {
 
   /** Returns whether a quorum has room for a write beside the pending ones. */
   fits(bytes: number): boolean {
-    const { account, free, wal, leadership } = this.#parts;
+    const { account, free, wal, node } = this.#parts;
     const pendingBytes = account.pendingBytes();
     if (free.isOutdated() || pendingBytes > this.#measuredPendingBytes + UNMEASURED_BYTES_MAX)
       this.measure();
@@ -122,7 +123,7 @@ export class DiskGuard {
       (report) => report.roomBytes - (wal.writtenBytes - report.writtenBytes) * DISK_BYTES_PER_BYTE,
     );
     // Every member may be admitting as much at the same time.
-    const { length: voterCount } = leadership.node.raft.configuration.voters;
+    const { length: voterCount } = node.raft.configuration.voters;
     return pendingBytes * voterCount * DISK_BYTES_PER_BYTE + neededBytes(bytes) < roomBytes;
   }
 
@@ -147,6 +148,16 @@ export class DiskGuard {
     return this.stateFor(0) === DiskState.full ? errDiskFull : null;
   }
 
+  /** Returns whether writes continue because a quorum has room, and will use up this member's reserve. */
+  isFullBesideQuorum(): boolean {
+    const { state, roomBytes } = this.#own;
+    return state < DiskState.freeing && roomBytes <= 0 && this.stateFor(0) === DiskState.hasRoom;
+  }
+
+  lacksRoom(peer: bigint): boolean {
+    return (this.#parts.peers.reportOf(peer)?.roomBytes ?? 1) <= 0;
+  }
+
   /** Describes the full disk of this member or the lack of a quorum with room. Returns null if there is neither. */
   fullReason(): string | null {
     const [volume] = this.#fullVolumes;
@@ -169,12 +180,12 @@ export class DiskGuard {
 
   /** Returns the highest value that a quorum reaches, or the lowest one if no quorum is connected. */
   #quorumValue(own: number, ofReport: (report: ReceivedReport) => number): number {
-    const { peers, leadership, isConnectedPeer } = this.#parts;
-    const { voters } = leadership.node.raft.configuration;
+    const { peers, node, isConnectedPeer } = this.#parts;
+    const { voters } = node.raft.configuration;
     const values: number[] = [];
     for (const voter of voters) {
       const report = peers.reportOf(voter);
-      if (voter === leadership.node.memberId) values.push(own);
+      if (voter === node.memberId) values.push(own);
       else if (isConnectedPeer(voter))
         values.push(report === undefined ? Number.MAX_VALUE : ofReport(report));
     }
@@ -183,7 +194,7 @@ export class DiskGuard {
   }
 
   #update(): void {
-    const { account, free, relief, peers, waiting, store, leadership } = this.#parts;
+    const { account, free, relief, peers, waiting, store, wake } = this.#parts;
     const heldEntries = relief.holdsEntries();
     const needed = neededBytes(waiting.largestCostBytes());
     const states = free.volumes.map((volume) => relief.relieve(volume, needed));
@@ -199,8 +210,7 @@ export class DiskGuard {
     );
     peers.announce(this.#own);
     this.#warn();
-    if (state < DiskState.freeing && this.#own.roomBytes <= 0) this.#avoidLeading();
-    if (heldEntries && !relief.holdsEntries()) leadership.wake();
+    if (heldEntries && !relief.holdsEntries()) wake();
     if (state === DiskState.freeing || relief.holdsEntries()) this.#measureSoon();
     if (Number.isFinite(free.leastBytes()) || peers.hasReports) this.#watch();
   }
@@ -245,22 +255,6 @@ export class DiskGuard {
       path: volume.directory,
       "free-bytes": volume.availableBytes,
       "in-use-bytes": account.usedBytes(),
-    });
-  }
-
-  /** Transfers leadership to a voter with room, if writes continue and will use up this member's reserve. */
-  #avoidLeading(): void {
-    const { peers, leadership, clock } = this.#parts;
-    const { node } = leadership;
-    if (!node.isLeader() || clock.monotonicMs() < this.#nextHandOverMs) return;
-    const lacksRoom = (voter: bigint): boolean => (peers.reportOf(voter)?.roomBytes ?? 1) <= 0;
-    const excluded = new Set(node.raft.configuration.voters.filter(lacksRoom));
-    if (this.stateFor(0) !== DiskState.hasRoom || bestSuccessor(leadership, excluded) === 0n)
-      return;
-    this.#nextHandOverMs = clock.monotonicMs() + REPEAT_MS;
-    // This may have been called from within the raft loop.
-    clock.soon(() => {
-      if (this.#isRunning) handOver(leadership, () => {}, excluded);
     });
   }
 }

@@ -26,10 +26,9 @@ import {
   takePlace,
 } from "../../client/index.ts";
 import type { Clock } from "../../io/index.ts";
-import type { ApplyStall } from "../replication/apply-stall.ts";
 
 export interface RecipeParts {
-  readonly stall: Pick<ApplyStall, "cause">;
+  readonly stall: { readonly cause: string | null };
   readonly services: Services;
   readonly clock: Clock;
   readonly access: { userName(context: CallContext): string };

@@ -23,11 +23,10 @@ export interface SplitGuard {
 }
 
 /**
- * Why clients can connect to a member that is not ready. A member that is catching up is "stale" if it has served
- * before, and otherwise "empty": it then knows neither the keys nor whether authentication is on. A start that
- * has found its database corrupt counts as empty too.
+ * Why clients can connect to a member that is not ready. One that catches up or has a corrupt database is "outdated":
+ * it knows neither the current keys nor the current access rules.
  */
-export type EarlyService = "no-quorum" | "stale" | "empty";
+export type EarlyService = "no-quorum" | "outdated";
 
 export class Fence {
   owner: FenceOwner | null = null;

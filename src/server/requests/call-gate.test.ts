@@ -118,7 +118,7 @@ describe("CallGate in every state", () => {
     const check = (name) => (is.down || (is.limited && name !== "Liveness") ? `no ${name}` : null);
     return open(access, {
       serving: { check },
-      stall: { cause: is.stalled ? "disk" : null },
+      stall: { cause: is.stalled ? "disk" : null, endsStreams: is.stalled },
       isLearner: () => is.learner,
       node: { leader: () => (is.leaderless ? 0n : 1n), onLeadership: () => {} },
     }).gate;

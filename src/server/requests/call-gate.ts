@@ -32,7 +32,6 @@ import {
   type StreamNeed,
   WITHIN,
 } from "../methods/method-rules.ts";
-import type { ApplyStall } from "../replication/apply-stall.ts";
 import type { NodeView } from "../replication/node-view.ts";
 import { GuardedCall } from "./guarded-call.ts";
 import { GuardedStream } from "./guarded-stream.ts";
@@ -54,7 +53,7 @@ export interface CallGateParts {
   readonly clientRequests: Labelled<Counter>;
   readonly corruption: { errorOf(error: unknown): EtcdError };
   readonly serving: Pick<ServingState, "check">;
-  readonly stall: Pick<ApplyStall, "cause">;
+  readonly stall: { readonly cause: string | null; readonly endsStreams: boolean };
 }
 
 /** Methods that clients and monitors keep calling without any user, even on an instance that nobody needs. */
@@ -185,6 +184,11 @@ export class CallGate {
     for (const call of [...this.#streams, ...this.#waiters]) call.refuse(errNoLeader);
   }
 
+  /** Ends only the streams that require a leader. */
+  endLeaderStreams(): void {
+    for (const stream of [...this.#streams]) stream.refuse(errNoLeader);
+  }
+
   stop(): void {
     this.#timer?.cancel();
     this.#timer = null;
@@ -198,7 +202,7 @@ export class CallGate {
     isStream: boolean,
   ): EtcdError | null {
     const { stall, serving } = this.#parts;
-    if (stall.cause === null) return null;
+    if (!stall.endsStreams) return null;
     const needsLeader = isStream && context.requireLeader && !request.serializable;
     return serving.check(name, request) ?? (needsLeader ? errNoLeader : null);
   }
@@ -317,7 +321,7 @@ export class CallGate {
     this.#timer ??= ResponsiveClock.of(clock).setTimer(waitMs, () => {
       this.#timer = null;
       this.#hasRecentLeader = false;
-      for (const stream of [...this.#streams]) stream.refuse(errNoLeader);
+      this.endLeaderStreams();
     });
   }
 }

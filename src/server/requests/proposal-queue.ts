@@ -80,6 +80,10 @@ export class ProposalQueue {
   /** Ids of requests that no leader has accepted, and that their proposer is about to retry. */
   readonly retrying = new Set<number>();
   failedCount = 0;
+  /** Number of commands that were applied before their timeout. */
+  appliedCount = 0;
+  /** Number of those that were the oldest waiting command. */
+  appliedInOrderCount = 0;
   /** Start time of the waiter that was taken last. */
   takenSinceMs = 0;
 
@@ -137,6 +141,22 @@ export class ProposalQueue {
     this.#size--;
     if (distance === this.#oldest) this.#skipTaken();
     return waiter;
+  }
+
+  /** Like `take`, for a command that has been applied. */
+  takeApplied(id: number): Waiter | undefined {
+    const isOldest = id === this.#firstId + this.#oldest;
+    const waiter = this.take(id);
+    if (waiter === undefined) return undefined;
+    this.appliedCount++;
+    if (isOldest) this.appliedInOrderCount++;
+    return waiter;
+  }
+
+  /** Returns how long the oldest command has been waiting, or 0. */
+  oldestAgeMs(): number {
+    if (this.#size === 0) return 0;
+    return this.#clock.monotonicMs() - this.#sinceMs[this.#slotOf(this.#oldest)]!;
   }
 
   /** Keeps the command of a request for as long as the request waits. Other IDs are ignored. */

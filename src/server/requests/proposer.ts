@@ -272,7 +272,7 @@ export class Proposer {
   deliver(origin: number, requestId: number, reply: Reply, kind: number, appliedMs: number): void {
     if (origin !== this.#origin) return;
     const { queue, times } = this.#parts;
-    const waiter = queue.take(requestId);
+    const waiter = queue.takeApplied(requestId);
     if (waiter === undefined) return;
     const seconds = (appliedMs - queue.takenSinceMs) / 1000;
     times.command(kind, !(reply instanceof EtcdError), seconds);

@@ -14,7 +14,6 @@ import {
 import type { Store } from "../../mvcc/index.ts";
 import type { Membership } from "../../state/cluster/index.ts";
 import { isSerializableTxn } from "../../state/machine/index.ts";
-import type { ApplyStall } from "../replication/apply-stall.ts";
 import type { Fence } from "../replication/fence.ts";
 
 /** An RPC, a step of a live restore, or a health probe. */
@@ -24,7 +23,7 @@ export interface ServingStateParts {
   readonly fence: Pick<Fence, "rejection" | "writeRejection" | "earlyService">;
   readonly corruption: { readonly rejection: EtcdError | null; readonly servesReads: boolean };
   readonly divergence: { readonly rejection: EtcdError | null };
-  readonly stall: Pick<ApplyStall, "cause">;
+  readonly stall: { readonly cause: string | null };
   readonly awaitsRestore: () => boolean;
 }
 
@@ -127,14 +126,8 @@ const STATES: readonly State[] = [
     allows: STATUS,
   },
   {
-    error: ({ fence }) => (fence.earlyService === "empty" ? errNoLeader : null),
+    error: ({ fence }) => (fence.earlyService === "outdated" ? errNoLeader : null),
     allows: ["Liveness", "Status"],
-  },
-  // Still starting, with the state of its previous run.
-  {
-    error: ({ fence }) => (fence.earlyService === "stale" ? errNoLeader : null),
-    allows: ["Liveness", "Status"],
-    allowsIfSerializable: READS,
   },
   // Yielding to another cluster. It still serves its keys, so the operator can also save them.
   {

@@ -10,7 +10,7 @@ import { type HandOverParts, transferTo } from "../replication/hand-over.ts";
 import type { ServingState } from "../requests/serving-state.ts";
 import type { CoreParts } from "./build-core.ts";
 import type { UpkeepParts } from "./build-upkeep.ts";
-import { type MemberOptions, requestTimeoutMs } from "./member-options.ts";
+import type { MemberOptions } from "./member-options.ts";
 import type { PartList } from "./part-list.ts";
 
 export function buildAdminServices(
@@ -22,7 +22,7 @@ export function buildAdminServices(
   disks: DiskGuard,
   parts: PartList,
 ) {
-  const { clock, logger, random, electionTimeoutMs } = options;
+  const { clock, logger, random } = options;
   const { node, limits, headers, memory, background, committer } = core;
   const { access, reads, loop, proposer } = core;
   const { store, membership, alarms, auth, tokens, stateMachine, instruments } = core.state;
@@ -98,14 +98,7 @@ export function buildAdminServices(
     reads,
     memberId,
     memory,
-    stalledDiskMs: () => {
-      const stalledMs = loop.diskStalledMs();
-      // Equally slow members must not all leave their load balancer while they can still serve writes.
-      const isBehindQuorum = node.commit() > core.state.storage.wal.syncedIndex();
-      const toleranceMs = core.quorumPace.toleranceTicks * options.heartbeatIntervalMs;
-      const limitMs = isBehindQuorum ? Math.max(electionTimeoutMs, toleranceMs) : Infinity;
-      return stalledMs < Math.min(limitMs, requestTimeoutMs(options)) ? 0 : stalledMs;
-    },
+    stalledDiskMs: () => (core.fitness.current().isDiskReady ? 0 : loop.diskStalledMs()),
   });
 
   return { settings, maintenance, memberAuth, health };

@@ -21,7 +21,7 @@ export function buildGate(
 
   const gate = new CallGate({
     serving,
-    stall: core.applyStall,
+    stall: core.fitness,
     corruption: core.corruption,
     node,
     clock,
@@ -34,7 +34,10 @@ export function buildGate(
     followsEtcd,
   });
   parts.add(gate);
-  core.applyStall.onStall(() => gate.releaseWaitingClients());
+  core.fitness.onStall(() => {
+    if (core.fitness.cause === null) gate.endLeaderStreams();
+    else gate.releaseWaitingClients();
+  });
   core.corruption.onCorruption((error) => gate.failLongCalls(error));
   core.divergence.onRejection((error) => gate.failLongCalls(error));
   const auditLog =

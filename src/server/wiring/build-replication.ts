@@ -1,15 +1,15 @@
 /** Builds the loop that drives Raft, which sends, writes and applies entries, and the components that observe it. */
 
 import { errNoLeader } from "../../api/index.ts";
+import { FitnessMonitor } from "../fitness/fitness-monitor.ts";
+import { ProgressMeter } from "../fitness/progress-meter.ts";
+import { ProgressReports } from "../fitness/progress-reports.ts";
 import { ApplyObserver } from "../replication/apply-observer.ts";
-import { ApplyStall } from "../replication/apply-stall.ts";
 import { warnOfLateHeartbeat } from "../replication/delay-warnings.ts";
-import { DiskWatch } from "../replication/disk-watch.ts";
 import { EntryApplier } from "../replication/entry-applier.ts";
 import { LeaderWatch } from "../replication/leader-watch.ts";
 import { LeaseTrust } from "../replication/lease-trust.ts";
 import { LogBacklog } from "../replication/log-backlog.ts";
-import { QuorumPace } from "../replication/quorum-pace.ts";
 import { RaftLoop } from "../replication/raft-loop.ts";
 import { ForwardedCommands } from "../requests/forwarded-commands.ts";
 import { originOf } from "../requests/proposer.ts";
@@ -38,7 +38,6 @@ export function buildReplication(
   const { database, wal, memberId } = built.state.storage;
   const timeoutMs = requestTimeoutMs(options);
 
-  const diskWatch = new DiskWatch(logger, electionTimeoutMs);
   const leaderWatch = new LeaderWatch({ node, transport, clock, logger, electionTimeoutMs });
   const applyObserver = new ApplyObserver({ instruments, logger, limits });
   const times = new RequestTimes(instruments);
@@ -75,27 +74,34 @@ export function buildReplication(
     freeDiskBytes: () => freeSpace.leastBytes(),
     commit: (done) => committer.commit(done),
   });
-  const electionTimeoutTicks = electionTimeoutMs / options.heartbeatIntervalMs;
-  const quorumPace = new QuorumPace({
-    electionTimeoutTicks,
-    lastIndex: () => node.lastIndex(),
-    commitIndex: () => node.commit(),
-    isAppliedByPeer: (index) =>
-      node.raft.configuration.voters.some((peer) => built.divergence.appliedIndexOf(peer) >= index),
-  });
-  const applyStall = new ApplyStall({
-    logger,
-    electionTimeoutTicks,
-    voters: () => node.raft.configuration.voters,
-    appliedIndex: () => node.appliedIndex(),
+  const timeouts = { electionTimeoutMs, requestTimeoutMs: timeoutMs };
+  const meter = new ProgressMeter({
+    timeouts,
+    tickMs: options.heartbeatIntervalMs,
+    node,
+    queue,
+    wal,
+    snapshots: built.snapshotReceiver,
     peerAppliedIndex: (peer) => built.divergence.appliedIndexOf(peer),
-    offeredSnapshotIndex: () => built.snapshotReceiver.offeredIndex,
-    isWaitingForDisk: () => loop.diskStalledMs() > 0 || !committer.hasRoom() || backlog.isFull,
-    diskToleranceTicks: () => quorumPace.toleranceTicks,
+    isConnected: (peer) => !Number.isNaN(transport.activeSinceMs(peer)),
+    syncMs: () => loop.diskStalledMs(),
+    isFull: () => !committer.hasRoom() || backlog.isFull,
     isRestoring: () => restoreApplier.isWaiting,
     isRepairing: () => corruption.cause !== null,
   });
-  applyStall.onStall(() => reads.failWaiting(errNoLeader));
+  const reports = new ProgressReports({
+    node,
+    transport,
+    peerRequests: built.peerRequests,
+    clock,
+    electionTimeoutMs,
+    ownReport: () => meter.report(),
+  });
+  const appliedIndex = (): number => node.appliedIndex();
+  const fitness = new FitnessMonitor({ meter, reports, timeouts, clock, logger, appliedIndex });
+  fitness.onStall(() => {
+    if (fitness.cause !== null) reads.failWaiting(errNoLeader);
+  });
   const loop: RaftLoop = new RaftLoop({
     clock,
     background,
@@ -128,19 +134,17 @@ export function buildReplication(
       warnOfLateHeartbeat(logger, { memberId: node.memberId, configuration, intervalMs }, gapMs);
     },
     onTick: () => {
-      diskWatch.note(loop.diskStalledMs(), clock.monotonicMs());
       leaderWatch.note();
-      quorumPace.tick();
-      applyStall.tick();
+      fitness.tick();
     },
     onApplied: () => {
       memory.note();
-      applyStall.onApplied();
+      fitness.onApplied();
       orphans.onApplied();
       events.applied();
     },
     onPaused: () => {
-      applyStall.noteProgress();
+      fitness.onLongWork();
       committer.spillIfNeeded();
     },
     sendSnapshot: (message) => snapshotSender.send(message),
@@ -149,10 +153,9 @@ export function buildReplication(
   parts.add(loop);
 
   return {
-    applyStall,
-    quorumPace,
+    fitness,
+    progress: { meter, reports, timeouts },
     backlog,
-    diskWatch,
     applyObserver,
     times,
     slowCalls,

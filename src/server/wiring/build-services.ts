@@ -1,6 +1,7 @@
 /** Builds the member's services, and puts permission checks, the audit log and usage counters in front of them. */
 
 import type { SettingsService } from "../../api/index.ts";
+import { LeadershipPolicy } from "../fitness/leadership-policy.ts";
 import { wrapServices } from "../methods/wrap-services.ts";
 import { MemberElections } from "../recipes/member-elections.ts";
 import { MemberLocks } from "../recipes/member-locks.ts";
@@ -36,7 +37,7 @@ export function buildServices(
     fence: core.fence,
     corruption: core.corruption,
     divergence: core.divergence,
-    stall: core.applyStall,
+    stall: core.fitness,
     awaitsRestore,
   });
   const spaceParts = buildSpace(options, core, upkeep, serving, parts);
@@ -52,12 +53,16 @@ export function buildServices(
     core,
     parts,
   );
+  const isCorrupt = (): boolean => core.corruption.cause !== null;
+  const { meter, reports, timeouts } = core.progress;
+  const leadership = new LeadershipPolicy({ handOver, timeouts, meter, reports, disks, isCorrupt });
+  core.fitness.onTick((fitness) => leadership.update(fitness));
   const admin = buildAdminServices(options, core, upkeep, serving, handOver, disks, parts);
   const { settings, maintenance, memberAuth, health } = admin;
   const { gate, auditLog, audit } = buildGate(options, core, serving, isLearner, parts);
 
   const recipeParts = {
-    stall: core.applyStall,
+    stall: core.fitness,
     access,
     lessor,
     clock,
@@ -104,7 +109,7 @@ export function buildServices(
     diskRelief,
     prefixQuotas,
     membershipProposer,
-    handOver,
+    leadership,
     manager,
     services,
     isLearner,

@@ -120,7 +120,7 @@ export function edgeOf(options: MemberOptions, parts: BuiltParts & RestoreParts)
     answerPeers: (name, handler) => parts.peerRequests.register(name, handler),
     hash: (revision, done) => hashes.compute(revision, done),
     awaitsRestore: parts.awaitsRestore,
-    awaitsState: () => parts.fence.earlyService === "empty",
+    awaitsState: () => parts.fence.earlyService === "outdated",
     sample: () => sampleOf(options, parts),
     catchUp: (done) => reads.wait(done),
     disarm: (alarm) =>

@@ -5,7 +5,7 @@
 
 import type { EtcdError, Services } from "../../api/index.ts";
 import { takeOnce } from "../../base/once.ts";
-import { attempt, type Timer } from "../../io/index.ts";
+import { attempt } from "../../io/index.ts";
 import type { PeerAddress } from "../../peer/index.ts";
 import {
   LostLog,
@@ -18,7 +18,6 @@ import { logMembershipChange } from "../membership/log-membership-change.ts";
 import { promoteItself } from "../membership/promote-itself.ts";
 import { publish } from "../membership/publish.ts";
 import { advanceFirstElection } from "../replication/election-advance.ts";
-import { bestSuccessor, handOver } from "../replication/hand-over.ts";
 import { logLimits } from "../replication/log-limits.ts";
 import { neededAfter } from "../replication/log-readers.ts";
 import { LOADED_CATCHUP_ENTRIES } from "../replication/log-retention.ts";
@@ -29,9 +28,6 @@ import type { MemberEdge } from "./member-edge.ts";
 import { electionTimeoutTicks, type MemberOptions } from "./member-options.ts";
 import { checkpointPath, type MemberState } from "./member-state.ts";
 import { StateFeed } from "./state-feed.ts";
-
-/** Election timeouts after which a corrupt leader tries the same successor again. */
-const SUCCESSOR_RETRY_ELECTIONS = 30;
 
 export class Member {
   readonly options: MemberOptions;
@@ -44,7 +40,6 @@ export class Member {
   /** Peer URLs of all members, as of the last change of membership. */
   #addresses: readonly PeerAddress[] = [];
   #stopped = false;
-  #leadershipTimer: Timer | null = null;
   /** The downgrade target for which the cluster's version was set. */
   #downgradeTarget = "";
 
@@ -200,38 +195,9 @@ export class Member {
       checkpointer.end();
       snapshotReceiver.stop();
       stateReplacement.stop();
-      this.#avoidLeading();
+      this.parts.leadership.update(this.parts.fitness.current());
       onCorruption(cause);
     });
-  }
-
-  /**
-   * Hands leadership over whenever this member has it. It may still win an election, because its log
-   * may have entries that the other members of the quorum need. A successor may be corrupt, too,
-   * and hand leadership back, so `triedMs` records when each one was tried.
-   */
-  #avoidLeading(triedMs: Map<bigint, number> = new Map()): void {
-    const { clock, electionTimeoutMs } = this.options;
-    const again = (): void => {
-      if (this.#stopped) return;
-      this.#leadershipTimer = clock.setTimer(electionTimeoutMs / 10, () =>
-        this.#avoidLeading(triedMs),
-      );
-    };
-    const { voters } = this.node.raft.configuration;
-    if (voters.length === 1 && voters[0] === this.memberId) return;
-    const nowMs = clock.monotonicMs();
-    for (const [member, atMs] of triedMs) {
-      if (nowMs - atMs >= SUCCESSOR_RETRY_ELECTIONS * electionTimeoutMs) triedMs.delete(member);
-    }
-    const tried = new Set([...triedMs.keys(), ...this.#laggingVoters()]);
-    const successor = this.node.isLeader() ? bestSuccessor(this.parts.handOver, tried) : 0n;
-    if (successor === 0n) {
-      again();
-      return;
-    }
-    triedMs.set(successor, nowMs);
-    handOver(this.parts.handOver, again, tried);
   }
 
   #takePart(ready: () => void): void {
@@ -309,20 +275,12 @@ export class Member {
    */
   handOver(done: () => void): void {
     this.parts.manager?.stop();
-    handOver(this.parts.handOver, done, new Set(this.#laggingVoters()));
+    this.parts.leadership.handOver(done);
   }
 
   /** Returns whether a write or a linearizable read is waiting for the cluster. */
   hasPendingRequests(): boolean {
     return this.parts.queue.size > 0 || this.parts.reads.waitingCount > 0;
-  }
-
-  /** Returns the voters that may need a snapshot to catch up, if this member cannot send one. */
-  #laggingVoters(): bigint[] {
-    const { node } = this;
-    if (this.parts.corruption.cause === null || !node.isLeader()) return [];
-    const { raft } = node;
-    return raft.configuration.voters.filter((id) => raft.matchOf(id) < node.appliedIndex());
   }
 
   /** Writes the pending lines of the audit log, for a process that ends at once. */
@@ -335,7 +293,6 @@ export class Member {
     const { parts } = this;
     const { database, wal } = parts.state.storage;
     this.#stopped = true;
-    this.#leadershipTimer?.cancel();
     parts.list.stop();
     let isClosing = false;
     const abandon = (): void => {
@@ -378,7 +335,6 @@ export class Member {
     parts.state.storage.database.freeze();
     parts.checkpointer.end();
     this.openFeed().reject(error);
-    this.#leadershipTimer?.cancel();
     if (!this.#stopped) {
       this.#stopped = true;
       parts.list.stop();

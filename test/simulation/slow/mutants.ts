@@ -52,6 +52,22 @@ const ROWS: readonly Row[] = [
     "disk.syncDirectoryInBackground(directory, done)",
     "done(attempt(() => disk.syncDirectory(directory)))",
   ],
+  [
+    "a leader whose entries reach nobody stays",
+    "bulkLeader",
+    "no-progress",
+    "server/fitness/leadership-policy.ts",
+    "else if (blocksWrites)",
+    "else if (false)",
+  ],
+  [
+    "a shared outage keeps a leader with a hung disk in office",
+    "sharedStall",
+    "no-progress",
+    "server/fitness/leadership-policy.ts",
+    "else if (cause !== null)",
+    "else if (false)",
+  ],
 ];
 
 export const slowMutants: readonly Incident[] = ROWS.map(

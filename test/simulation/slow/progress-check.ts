@@ -23,6 +23,7 @@ export class ProgressCheck {
   /** The leader that must stay, or null while an election is allowed. */
   #expected: { leader: SimMember; term: number } | null = null;
   #snapshotsMax = Number.POSITIVE_INFINITY;
+  #mayAllBeUnready = false;
 
   constructor(parts: SlowParts, load: SteadyLoad) {
     this.#parts = parts;
@@ -36,6 +37,7 @@ export class ProgressCheck {
   /** Forbids elections and snapshots from now on, and returns the leader. */
   begin(): SimMember {
     const leader = this.#parts.cluster.leader()!;
+    this.#mayAllBeUnready = false;
     this.#expected = { leader, term: leader.member!.node.term() };
     this.#snapshotsMax = this.#parts.network.counts.snapshots;
     return leader;
@@ -60,6 +62,18 @@ export class ProgressCheck {
     const { served } = this.#load;
     const { put, range } = served;
     this.demand("a write and a read", () => served.put > put && served.range > range);
+  }
+
+  /** Only the leader and the leases must last for `durationMs`, because no member can write. */
+  demandLeaderOnly(durationMs: number): void {
+    const { world } = this.#parts;
+    const untilMs = world.nowMs + durationMs;
+    this.#mayAllBeUnready = true;
+    this.demand("the outage", () => world.nowMs >= untilMs - CHECK_INTERVAL_MS, Infinity);
+  }
+
+  allowSnapshots(): void {
+    this.#snapshotsMax = Number.POSITIVE_INFINITY;
   }
 
   /** The leader must give up within `stepDownMs`, and another member must lead `electionMs` later. */
@@ -100,7 +114,8 @@ export class ProgressCheck {
     }
     if (this.#expected === null) return;
     const members = this.#parts.cluster.serving();
-    if (members.every(({ member }) => member!.services.health.stalledDiskMs() > 0)) {
+    const isUnready = ({ member }) => member!.services.health.stalledDiskMs() > 0;
+    if (!this.#mayAllBeUnready && members.every(isUnready)) {
       this.#report("none-ready", "all members fail the readiness check for their disks");
     }
     const { leader, term } = this.#expected;

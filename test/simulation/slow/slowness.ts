@@ -1,5 +1,6 @@
 /** Makes the disks or links of one member or of all members slow, and keeps them so while the load continues. */
 import type { SeededRandom } from "../../../src/io/testing/seeded-random.ts";
+import { requestTimeoutMs } from "../../../src/server/wiring/member-options.ts";
 import type { SimMember } from "../sim-member.ts";
 import { ProgressCheck, type SlowParts } from "./progress-check.ts";
 import { SteadyLoad } from "./steady-load.ts";
@@ -10,6 +11,9 @@ export const SLOW_FOCUSES = [
   "slowElection",
   "slowLinks",
   "slowCatchUp",
+  "bulkLeader",
+  "bulkFollower",
+  "sharedStall",
 ] as const;
 
 export type SlowFocus = (typeof SLOW_FOCUSES)[number];
@@ -31,7 +35,7 @@ export class Slowness {
   constructor(parts: SlowParts) {
     this.#parts = parts;
     this.#random = parts.world.random("slowness");
-    this.#load = new SteadyLoad(parts.world, parts.recorder);
+    this.#load = new SteadyLoad(parts);
     this.#check = new ProgressCheck(parts, this.#load);
     this.#members = parts.cluster.members;
   }
@@ -109,6 +113,47 @@ export class Slowness {
     follower.start();
     this.#slowDown([follower], this.#random.pick([0, 50, 200, 600]));
     this.#check.demandCatchUp(follower);
+  }
+
+  /** The leader's links carry heartbeats but too little data, so another member must take over. */
+  bulkLeader(leader: SimMember): void {
+    const { electionTimeoutMs } = leader.member!.options;
+    this.#load.leases.delete(leader);
+    this.#limitBulk(leader);
+    // A write that was under way may still succeed, and the followers' reports take a moment.
+    this.#check.demandNewLeader(requestTimeoutMs({ electionTimeoutMs }) + 3000, 20_000);
+    this.#check.allowSnapshots();
+    this.#check.demandService(2 * DURATION_MS);
+  }
+
+  /** The same fault at a follower costs no election. */
+  bulkFollower(_: SimMember, follower: SimMember): void {
+    this.#load.leases.delete(follower);
+    this.#limitBulk(follower);
+    this.#check.allowSnapshots();
+    this.#check.demandService(3 * DURATION_MS);
+  }
+
+  /** All disks hang, and all but the leader's recover. The outage must not delay the handover for long. */
+  sharedStall(leader: SimMember): void {
+    const { electionTimeoutMs } = leader.member!.options;
+    const outageMs = this.#between(2000, 30_000);
+    const limitMs = 10 * electionTimeoutMs;
+    this.#load.leases.delete(leader);
+    for (const each of this.#members)
+      each.disk.stall(outageMs + (each === leader ? 2 * limitMs : 0));
+    this.#check.demandLeaderOnly(outageMs);
+    this.#check.demandNewLeader(limitMs, 20_000);
+    this.#check.demandService(DURATION_MS);
+  }
+
+  #limitBulk({ name }: SimMember): void {
+    const limit = this.#random.pick([{ packetBytesMax: 1400 }, { bytesPerMs: 0.1 }]);
+    this.#load.valueBytes = 2000;
+    for (const other of this.#members) {
+      this.#parts.network.limitBulk(name, other.name, limit);
+      this.#parts.network.limitBulk(other.name, name, limit);
+    }
   }
 
   /** Shared storage does not change its speed for all members at exactly the same time. */

@@ -1,8 +1,10 @@
 /** Clients that write, read and renew a lease through each member, at a rate that is known to fit a slow link. */
 import type { KvRequest } from "../checkers/kv-operations.ts";
 import { ClientCall } from "../client-call.ts";
+import { authState, checkError } from "../error-oracle.ts";
 import { keepAlive } from "../lease-oracle.ts";
 import type { Recorder } from "../recorder.ts";
+import type { SimCluster } from "../sim-cluster.ts";
 import type { SimMember } from "../sim-member.ts";
 import type { SimWorld } from "../sim-world.ts";
 import { callMember, outcomeOfError, responseOf } from "../wire.ts";
@@ -18,13 +20,17 @@ export class SteadyLoad {
   /** Leases that have been granted, by the member through which they are renewed. */
   readonly leases = new Map<SimMember, bigint>();
   readonly #world: SimWorld;
+  readonly #cluster: SimCluster;
   readonly #recorder: Recorder;
   /** Requests whose outcome is not in the history yet. */
   readonly #pending = new Set<{ request: KvRequest; calledMs: number }>();
+  /** Size of the values that the clients write. */
+  valueBytes = 0;
   #putCount = 0;
   #isStopped = false;
 
-  constructor(world: SimWorld, recorder: Recorder) {
+  constructor({ world, cluster, recorder }) {
+    this.#cluster = cluster;
     this.#world = world;
     this.#recorder = recorder;
   }
@@ -33,7 +39,7 @@ export class SteadyLoad {
     for (const [at, member] of members.entries()) {
       const key = `k0${at}`;
       const read = { kind: "range", key, rangeEnd: "", revision: 0, limit: 0, countOnly: false };
-      this.#repeat((done) => this.put(member, key, 0, done));
+      this.#repeat((done) => this.put(member, key, this.valueBytes, done));
       this.#repeat((done) => this.#send(member, { ...read, serializable: false }, done));
       const lease = FIRST_LEASE + BigInt(at);
       this.#send(member, { kind: "lease-grant", lease }, () => {
@@ -71,6 +77,7 @@ export class SteadyLoad {
   #send(member: SimMember, request: KvRequest, done: () => void): void {
     if (this.#isStopped || !member.isUp) return;
     const sent = { request, calledMs: this.#world.nowMs };
+    const caller = { user: null, fromIndex: 0, authState: authState(member) };
     this.#pending.add(sent);
     const call = new ClientCall((response, error) => {
       if (!this.#pending.delete(sent)) return;
@@ -81,6 +88,8 @@ export class SteadyLoad {
           ? { kind: "ok", output: responseOf(request, response!), returnTime }
           : outcomeOfError(error, returnTime);
       this.#recorder.record(this.#recorder.newClient(), request, sent.calledMs, outcome);
+      if (error !== null)
+        this.#recorder.report(checkError(this.#cluster, member, request, error, caller));
       if (error === null && request.kind in this.served) this.served[request.kind]++;
       done();
     });

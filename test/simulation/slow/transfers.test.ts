@@ -26,8 +26,8 @@ async function startBehind(cluster, { name }) {
   cluster.network.queue(cluster.leader.name, name).setBandwidth(20);
   cluster.start();
   const instance = cluster.instances.find((each) => each.name === name);
-  await cluster.until("the client port", () => instance.isListening);
-  expect(instance.isServing).toBe(false);
+  await cluster.until("the client port", () => instance.servesProbes);
+  expect(instance.isListening).toBe(false);
   const { gate } = instance.member.parts;
   const errors = ["Liveness", "Status", "Put", "Watch"].map((each) =>
     gate.refuse(CLIENT_CONTEXT, each),
@@ -61,14 +61,14 @@ async function restore({ leader: { member, process, disk }, stage }) {
   }
 }
 
-test("a restarted member serves serializable reads until it has installed a snapshot", () => {
+test("a restarted member takes no clients and serves no reads until it has installed a snapshot", () => {
   simulate({ size: 3, flags }, async (cluster) => {
     await cluster.ready();
     await write(cluster, 2);
     const [stopped] = cluster.followers;
     await cluster.stop([stopped]);
     const instance = await startBehind(cluster, stopped);
-    expect([await count(instance, true), await count(instance, false)]).toEqual([2, errNoLeader]);
+    expect(await count(instance, true)).toBe(errNoLeader);
     instance.disk.blockingSyncs = [];
     await cluster.ready();
     await cluster.check();

@@ -13,13 +13,13 @@ import {
   UNKNOWN,
 } from "../../../inspect/doctor/index.ts";
 import { onlyWith } from "../endpoint-commands.ts";
-import { type MemberPage, memberPage } from "../member-page.ts";
+import { CATCHING_UP, type MemberPage, memberPage } from "../member-page.ts";
 import { errorText, isLostAnswer, type Session } from "../session.ts";
 import { MetricsPage } from "./metrics-page.ts";
 import { reportOf, type Variables } from "./report-from-metrics.ts";
 import { waitingReason } from "./waiting-members.ts";
 
-export interface MemberResult extends Pick<MemberFacts, "problem" | "report"> {
+export interface MemberResult extends Pick<MemberFacts, "problem" | "report" | "isCatchingUp"> {
   readonly isOfEtcd?: boolean;
   /** Whether it serves its public pages, although it failed a request. A login, for example, needs a leader. */
   readonly isRunning?: boolean;
@@ -42,10 +42,12 @@ export async function askMember(
   } catch (error) {
     const failure = session.failures.get(endpoint) ?? errorText(error);
     const problem = (await waitingReason(session, endpoint, failure)) ?? failure;
-    const own = session.reached.has(endpoint)
-      ? memberStatusOf(await memberPage(session, endpoint, "/status"))
-      : UNKNOWN;
-    return { problem, report: null, isRunning: own?.memberId === hexId(id) };
+    const isCatchingUp = problem === CATCHING_UP;
+    const own =
+      isCatchingUp || session.reached.has(endpoint)
+        ? memberStatusOf(await memberPage(session, endpoint, "/status"))
+        : UNKNOWN;
+    return { problem, report: null, isRunning: own?.memberId === hexId(id), isCatchingUp };
   }
 }
 

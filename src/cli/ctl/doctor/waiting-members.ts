@@ -1,11 +1,14 @@
 /** Finds out what the members that serve no requests are waiting for. */
-import { type NamedFinding, waitingForSpaceFinding } from "../../../inspect/doctor/index.ts";
-import { memberPage } from "../member-page.ts";
+import {
+  catchingUpFinding,
+  type NamedFinding,
+  waitingForSpaceFinding,
+} from "../../../inspect/doctor/index.ts";
+import { CATCHING_UP, isCatchingUp, memberPage, NO_RESPONSE } from "../member-page.ts";
 import type { Session } from "../session.ts";
 
 export const WAITING = /^this member has no data: (.+)/;
 const WAITING_FOR_SPACE = /the member is waiting for disk space: [^"\n]*/;
-const NO_RESPONSE = /refused|deadline exceeded|timeout|timed out/;
 
 /** Returns the reason that a member gives on its pages after it has rejected a request with `failure`, or null. */
 export async function waitingReason(
@@ -15,7 +18,8 @@ export async function waitingReason(
 ): Promise<string | null> {
   if (NO_RESPONSE.test(failure)) return null;
   const { text } = await memberPage(session, endpoint, "/readyz");
-  return (WAITING.exec(text) ?? WAITING_FOR_SPACE.exec(text))?.[0] ?? null;
+  const reason = (WAITING.exec(text) ?? WAITING_FOR_SPACE.exec(text))?.[0];
+  return reason ?? ((await isCatchingUp(session, endpoint)) ? CATCHING_UP : null);
 }
 
 /** A member without data keeps its client URLs closed, and responds with status 503 on its peer and metrics URLs. */
@@ -24,6 +28,8 @@ export async function waitingFindings(session: Session, error: string): Promise<
     const reason = await waitingReason(session, endpoint, session.failures.get(endpoint) ?? error);
     if (reason === null) return [];
     const subject = `The member at ${endpoint}`;
+    if (reason === CATCHING_UP)
+      return [{ check: "members", ...catchingUpFinding(subject), severity: "fault" }];
     const ofSpace = waitingForSpaceFinding(subject, reason);
     if (ofSpace !== null) return [{ check: "room", ...ofSpace }];
     const what = `${subject} has no data: ${WAITING.exec(reason)![1]}.`;

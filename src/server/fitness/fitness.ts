@@ -1,0 +1,154 @@
+/**
+ * Judges a member by its progress, whatever the cause of a delay. This function holds all thresholds, and
+ * docs/ARCHITECTURE.md lists them with the resulting actions.
+ */
+import { majorityOf } from "../../raft/index.ts";
+
+/** Election timeouts without applying anything, as many as streams wait for a lost leader. */
+const BLOCKED_ELECTIONS = 3;
+/** Election timeouts for which a quorum must have been ahead. It is less, because the peers' reports lag. */
+const BEHIND_ELECTIONS = 2;
+/** Factor by which the quorum must be faster, because a write can take several syncs even on equal disks. */
+const FASTER_FACTOR = 5;
+/** Maximum wait for the disk in election timeouts, so that an outage of the quorum cannot hide a hung disk for long. */
+export const TOLERANCE_ELECTIONS_MAX = 10;
+/** Maximum number of syncs that one write waits for, which it does if the log begins a new segment. */
+const SYNCS_PER_WRITE_MAX = 4;
+/** Request timeouts for which a quorum must lose writes if other writes succeed. One broken connection is no reason. */
+const LOSING_TIMEOUTS = 2;
+/** Maximum factor by which fruitless handovers extend the next leader's time. */
+const BACKOFF_FACTOR_MAX = 8;
+
+export interface Timeouts {
+  readonly electionTimeoutMs: number;
+  readonly requestTimeoutMs: number;
+}
+
+/** What a voter knows about the writes of its own clients. Members exchange it while writes are stalled. */
+export interface ProgressReport {
+  /** Time for which the oldest waiting writes have made no progress, or 0 if no write is overdue. */
+  readonly stalledMs: number;
+  /** Time since a write was last applied before its timeout, or Infinity. */
+  readonly sinceSuccessMs: number;
+  /** Time for which the member could have served in a quorum without the leader. */
+  readonly availableMs: number;
+  /** Time since the member last gave way because writes were stalled, or Infinity. */
+  readonly sinceHandoverMs: number;
+  /** Number of handovers in the cluster during that stall, up to and including that one. */
+  readonly handoverCount: number;
+}
+
+export interface Measurements {
+  /** Duration of the oldest unfinished sync of the log. */
+  readonly syncMs: number;
+  /** Whether the quorum has committed entries that this member has not synced. */
+  readonly isSyncBehindQuorum: boolean;
+  /** Recent time between the arrival of an entry and its commit. */
+  readonly commitMs: number;
+  /** Time spent waiting for the disk or a snapshot since the member last applied anything. */
+  readonly blockedMs: number;
+  /** Time for which a quorum has been ahead while the member applied nothing. */
+  readonly behindMs: number;
+  /** Time for which the member has heard a leader that it cannot connect to. */
+  readonly disconnectedMs: number;
+  readonly waitsFor: StallCause | null;
+  /** Duration of this member's leadership, or 0. */
+  readonly leadingMs: number;
+  readonly voterCount: number;
+  readonly own: ProgressReport;
+  /** The recent reports of the other voters. Releases before 0.8.0 send none. */
+  readonly others: readonly ProgressReport[];
+}
+
+export type StallCause = "disk" | "snapshot" | "repair" | "link";
+
+export interface Fitness {
+  /** Why the member cannot keep up, so that it rejects all requests that need a leader; otherwise null. */
+  readonly cause: StallCause | null;
+  /** Whether it ends the streams that require a leader. On a slow link, that comes before other requests fail. */
+  readonly endsStreams: boolean;
+  readonly isSyncStalled: boolean;
+  /** The result of the check `disk` of /readyz. */
+  readonly isDiskReady: boolean;
+  /** Whether this member leads, and should give way because the cluster's writes time out. */
+  readonly blocksWrites: boolean;
+  /** Number of handovers that have not ended the present stall of writes. */
+  readonly fruitlessHandovers: number;
+}
+
+/** A member that has fallen behind keeps its `previous` state until it applies something. */
+export function fitnessOf(
+  measured: Measurements,
+  timeouts: Timeouts,
+  previous: Pick<Fitness, "cause" | "endsStreams">,
+): Fitness {
+  const { syncMs, blockedMs, behindMs, leadingMs, own, others } = measured;
+  const { electionTimeoutMs, requestTimeoutMs } = timeouts;
+  const blockedMsMax = BLOCKED_ELECTIONS * electionTimeoutMs;
+  // If all disks are slow, each member trails the others now and then.
+  const toleranceMs = Math.min(
+    FASTER_FACTOR * measured.commitMs,
+    TOLERANCE_ELECTIONS_MAX * electionTimeoutMs,
+  );
+  const cause =
+    (behindMs > 0 ? previous.cause : null) ?? stallCause(measured, timeouts, toleranceMs);
+  const isStarved = (behindMs > 0 && previous.endsStreams) || behindMs - blockedMs >= blockedMsMax;
+  // Equally slow members must not all leave their load balancer while they can still serve writes.
+  const syncMsMax = measured.isSyncBehindQuorum
+    ? Math.min(Math.max(electionTimeoutMs, toleranceMs), requestTimeoutMs)
+    : requestTimeoutMs;
+  const outageMs = writeOutageMs(measured, requestTimeoutMs);
+  const fruitlessHandovers = Math.max(
+    ...[own, ...others].map((each) => (each.sinceHandoverMs <= outageMs ? each.handoverCount : 0)),
+  );
+  const successors = others.filter((each) => isAvailable(each, timeouts));
+  return {
+    cause,
+    endsStreams: cause !== null || isStarved,
+    isSyncStalled: syncMs >= electionTimeoutMs,
+    isDiskReady: syncMs < syncMsMax,
+    blocksWrites:
+      outageMs > 0 &&
+      successors.length >= majorityOf(measured.voterCount) &&
+      leadingMs >= requestTimeoutMs * Math.min(2 ** fruitlessHandovers, BACKOFF_FACTOR_MAX),
+    fruitlessHandovers,
+  };
+}
+
+/** Returns whether a sync is so slow that writes could time out under any leader. */
+export function isSyncTooSlow(syncMs: number, { requestTimeoutMs }: Timeouts): boolean {
+  return SYNCS_PER_WRITE_MAX * syncMs >= requestTimeoutMs;
+}
+
+/** Returns whether nothing at a follower explains why writes have timed out. */
+export function isAvailable(report: ProgressReport, { requestTimeoutMs }: Timeouts): boolean {
+  return report.availableMs >= requestTimeoutMs;
+}
+
+function stallCause(
+  { blockedMs, behindMs, disconnectedMs, waitsFor }: Measurements,
+  { electionTimeoutMs, requestTimeoutMs }: Timeouts,
+  toleranceMs: number,
+): StallCause | null {
+  const blockedMsMax = BLOCKED_ELECTIONS * electionTimeoutMs;
+  if (disconnectedMs >= blockedMsMax) return "link";
+  // A large entry may be on its way, so requests are only rejected once they would have timed out.
+  if (waitsFor === "link") return behindMs - blockedMs >= requestTimeoutMs ? waitsFor : null;
+  const limitMs = waitsFor === "snapshot" ? blockedMsMax : Math.max(blockedMsMax, toleranceMs);
+  return blockedMs >= limitMs && behindMs >= BEHIND_ELECTIONS * electionTimeoutMs ? waitsFor : null;
+}
+
+/**
+ * Returns how long the cluster's writes have been failing, or 0 if they are not. They fail if some are stalled and
+ * none succeeds anywhere, or if a quorum keeps losing writes, as on a path that drops only the large ones.
+ */
+function writeOutageMs({ own, others, voterCount }: Measurements, timeoutMs: number): number {
+  const reports = [own, ...others];
+  const stalls = reports.map(({ stalledMs }) => stalledMs).sort((a, b) => b - a);
+  const sinceSuccessMs = Math.min(...reports.map((each) => each.sinceSuccessMs));
+  const quorumStalledMs = stalls[majorityOf(voterCount) - 1] ?? 0;
+  return Math.max(
+    stalls[0]! >= timeoutMs && sinceSuccessMs >= timeoutMs ? sinceSuccessMs : 0,
+    quorumStalledMs >= LOSING_TIMEOUTS * timeoutMs ? quorumStalledMs : 0,
+  );
+}

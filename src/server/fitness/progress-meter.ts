@@ -1,0 +1,201 @@
+/**
+ * Measures a member's progress for `fitnessOf`. Time is counted in ticks, so that a pause of the process does not
+ * count in full.
+ */
+import { majorityOf } from "../../raft/index.ts";
+import type { RaftNode } from "../replication/raft-node.ts";
+import type { ProposalQueue } from "../requests/proposal-queue.ts";
+import {
+  isSyncTooSlow,
+  type Measurements,
+  type ProgressReport,
+  type StallCause,
+  type Timeouts,
+  TOLERANCE_ELECTIONS_MAX,
+} from "./fitness.ts";
+
+/** Time after which a write is overdue. It exceeds the delay of a timeout, so one lost write causes no handover. */
+const OVERDUE_MS = 1000;
+
+export interface ProgressMeterParts {
+  readonly timeouts: Timeouts;
+  readonly tickMs: number;
+  readonly node: RaftNode;
+  readonly queue: Pick<ProposalQueue, "appliedCount" | "appliedInOrderCount" | "oldestAgeMs">;
+  readonly wal: { syncedIndex(): number };
+  /** A snapshot is pending until its index is applied, even while its transfer fails. */
+  readonly snapshots: { readonly offeredIndex: number; receivedBytes(): number };
+  /** Returns the applied index that a peer has last reported, or 0. */
+  readonly peerAppliedIndex: (peer: bigint) => number;
+  readonly isConnected: (peer: bigint) => boolean;
+  readonly syncMs: () => number;
+  /** Returns whether entries wait for room in the database's batch, in memory or on the disk. */
+  readonly isFull: () => boolean;
+  readonly isRestoring: () => boolean;
+  /** A member that waits for a peer's database commits nothing, but its disk is not slow. */
+  readonly isRepairing: () => boolean;
+}
+
+export class ProgressMeter {
+  readonly #parts: ProgressMeterParts;
+  /** The counters as of the previous tick. */
+  readonly #seen = { applied: 0, commit: 0, term: 0, writes: 0, inOrder: 0, snapshotBytes: 0 };
+  /** The entry whose commit is being timed, or was timed last. */
+  readonly #timed = { index: 0, waitingMs: 0, latestMs: 0 };
+  #blockedMs = 0;
+  #behindMs = 0;
+  #disconnectedMs = 0;
+  #leadingMs = 0;
+  #uncommittedMs = 0;
+  #stalledMs = 0;
+  #sinceOverdueMs = 0;
+  #sinceSuccessMs = Number.POSITIVE_INFINITY;
+  #availableMs = 0;
+  #sinceHandoverMs = Number.POSITIVE_INFINITY;
+  #handoverCount = 0;
+
+  constructor(parts: ProgressMeterParts) {
+    this.#parts = parts;
+  }
+
+  tick(): void {
+    if (this.#parts.isRestoring()) this.noteLongWork();
+    else this.#measureApply();
+    this.#measureCommit();
+    this.#measureLeadership();
+    this.#measureWrites();
+    this.#measureAvailability();
+  }
+
+  /** Returns whether an entry was applied since the previous call. */
+  noteApplied(): boolean {
+    const applied = this.#parts.node.appliedIndex();
+    if (applied === this.#seen.applied) return false;
+    this.#seen.applied = applied;
+    this.#blockedMs = this.#behindMs = 0;
+    return true;
+  }
+
+  /** Counts a step of a long entry or of a restore as progress, also for the writes that wait behind it. */
+  noteLongWork(): void {
+    this.#blockedMs = this.#behindMs = this.#stalledMs = this.#sinceSuccessMs = 0;
+  }
+
+  noteHandover(count: number): void {
+    this.#sinceHandoverMs = 0;
+    this.#handoverCount = count;
+  }
+
+  report(): ProgressReport {
+    return {
+      stalledMs: Math.max(
+        this.#sinceOverdueMs === 0 ? this.#stalledMs : 0,
+        this.#uncommittedMs >= OVERDUE_MS ? this.#uncommittedMs : 0,
+      ),
+      sinceSuccessMs: this.#sinceSuccessMs,
+      availableMs: this.#availableMs,
+      sinceHandoverMs: this.#sinceHandoverMs,
+      handoverCount: this.#handoverCount,
+    };
+  }
+
+  measurements(others: readonly ProgressReport[]): Measurements {
+    const { node, wal, syncMs } = this.#parts;
+    return {
+      syncMs: syncMs(),
+      isSyncBehindQuorum: node.commit() > wal.syncedIndex(),
+      commitMs: Math.max(this.#timed.waitingMs, this.#timed.latestMs),
+      blockedMs: this.#blockedMs,
+      behindMs: this.#behindMs,
+      disconnectedMs: this.#disconnectedMs,
+      waitsFor: this.#waitsFor(),
+      leadingMs: this.#leadingMs,
+      voterCount: node.raft.configuration.voters.length,
+      own: this.report(),
+      others,
+    };
+  }
+
+  /** Returns what keeps the member from applying further entries, if there are any. */
+  #waitsFor(): StallCause | null {
+    const { node, snapshots, syncMs, isFull, isRepairing } = this.#parts;
+    if (snapshots.offeredIndex > node.appliedIndex()) return "snapshot";
+    if (syncMs() > 0 || isFull()) return isRepairing() ? "repair" : "disk";
+    return node.leader() === 0n || isRepairing() ? null : "link";
+  }
+
+  #measureApply(): void {
+    if (this.noteApplied()) return;
+    const { node, peerAppliedIndex, tickMs } = this.#parts;
+    const { voters } = node.raft.configuration;
+    const waitsFor = this.#waitsFor();
+    if (waitsFor === null) return;
+    if (waitsFor !== "link") this.#blockedMs += tickMs;
+    const ahead = voters.filter((voter) => peerAppliedIndex(voter) > this.#seen.applied);
+    this.#behindMs = ahead.length >= majorityOf(voters.length) ? this.#behindMs + tickMs : 0;
+  }
+
+  /** Times one entry after the other. The result drops by at most half each time. */
+  #measureCommit(): void {
+    const { node, peerAppliedIndex, tickMs, timeouts } = this.#parts;
+    const timed = this.#timed;
+    if (timed.waitingMs === 0) {
+      if (timed.index === node.lastIndex()) return;
+      timed.index = node.lastIndex();
+    }
+    if (node.commit() < timed.index) {
+      // If the entry was replaced, or only this member has missed the commit, the wait says nothing about the quorum.
+      const isInvalid =
+        timed.index > node.lastIndex() ||
+        node.raft.configuration.voters.some((peer) => peerAppliedIndex(peer) >= timed.index);
+      timed.waitingMs = isInvalid ? 0 : timed.waitingMs + tickMs;
+      return;
+    }
+    const latestMsMax = TOLERANCE_ELECTIONS_MAX * timeouts.electionTimeoutMs;
+    timed.latestMs = Math.min(Math.max(timed.waitingMs, timed.latestMs / 2), latestMsMax);
+    timed.waitingMs = 0;
+  }
+
+  #measureLeadership(): void {
+    const { node, isConnected, tickMs } = this.#parts;
+    const seen = this.#seen;
+    const isLeading = node.isLeader() && node.term() === seen.term;
+    const isStuck = isLeading && node.commit() === seen.commit && seen.commit < node.lastIndex();
+    const isDisconnected = node.leader() !== 0n && !node.isLeader() && !isConnected(node.leader());
+    this.#leadingMs = isLeading ? this.#leadingMs + tickMs : 0;
+    this.#uncommittedMs = isStuck ? this.#uncommittedMs + tickMs : 0;
+    this.#disconnectedMs = isDisconnected ? this.#disconnectedMs + tickMs : 0;
+    this.#sinceHandoverMs += tickMs;
+    seen.term = node.term();
+    seen.commit = node.commit();
+  }
+
+  /** A stall outlasts the pauses between a client's retries, and writes that overtake a lost one do not end it. */
+  #measureWrites(): void {
+    const { queue, tickMs, timeouts } = this.#parts;
+    const seen = this.#seen;
+    const isOverdue = queue.oldestAgeMs() >= OVERDUE_MS;
+    this.#sinceOverdueMs = isOverdue ? 0 : this.#sinceOverdueMs + tickMs;
+    this.#sinceSuccessMs = queue.appliedCount === seen.writes ? this.#sinceSuccessMs + tickMs : 0;
+    const hasEnded =
+      queue.appliedInOrderCount !== seen.inOrder ||
+      this.#sinceOverdueMs >= timeouts.requestTimeoutMs;
+    if (hasEnded) this.#stalledMs = 0;
+    else if (isOverdue || this.#stalledMs > 0) this.#stalledMs += tickMs;
+    seen.writes = queue.appliedCount;
+    seen.inOrder = queue.appliedInOrderCount;
+  }
+
+  #measureAvailability(): void {
+    const { node, snapshots, isConnected, syncMs, isFull, isRepairing, timeouts } = this.#parts;
+    const { voters } = node.raft.configuration;
+    const reachable = voters.filter(
+      (id) => id === node.memberId || (id !== node.leader() && isConnected(id)),
+    );
+    const isReceiving = snapshots.receivedBytes() > this.#seen.snapshotBytes;
+    this.#seen.snapshotBytes = snapshots.receivedBytes();
+    const isBusy = isSyncTooSlow(syncMs(), timeouts) || isFull() || isReceiving || isRepairing();
+    const isAvailable = !isBusy && reachable.length >= majorityOf(voters.length);
+    this.#availableMs = isAvailable ? this.#availableMs + this.#parts.tickMs : 0;
+  }
+}

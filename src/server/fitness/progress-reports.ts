@@ -1,0 +1,89 @@
+/**
+ * Exchanges progress reports between the voters, because a leader cannot see the writes that never reach it, or the
+ * disks of its followers. A request and its response both carry a report. A healthy cluster sends none.
+ */
+import type { Clock } from "../../io/index.ts";
+import type { PeerTransport } from "../../peer/index.ts";
+import type { RaftNode } from "../replication/raft-node.ts";
+import type { PeerRequests } from "../requests/peer-requests.ts";
+import type { ProgressReport } from "./fitness.ts";
+
+const REQUEST = "progress";
+/** The fields of a report, in the order in which they are sent. */
+const FIELDS = [
+  "stalledMs",
+  "sinceSuccessMs",
+  "availableMs",
+  "sinceHandoverMs",
+  "handoverCount",
+] as const;
+const REPORT_BYTES = 8 * FIELDS.length;
+const INTERVAL_ELECTIONS = 0.5;
+const AGE_ELECTIONS_MAX = 2;
+
+export interface ProgressReportsParts {
+  readonly node: RaftNode;
+  readonly transport: Pick<PeerTransport, "request">;
+  readonly peerRequests: PeerRequests;
+  readonly clock: Clock;
+  readonly electionTimeoutMs: number;
+  readonly ownReport: () => ProgressReport;
+}
+
+export class ProgressReports {
+  readonly #parts: ProgressReportsParts;
+  readonly #received = new Map<bigint, { report: ProgressReport; untilMs: number }>();
+  #nextMs = 0;
+
+  constructor(parts: ProgressReportsParts) {
+    this.#parts = parts;
+    parts.peerRequests.register(REQUEST, (from, body, respond) => {
+      this.#receive(from, body);
+      respond({ status: 0, body: encode(parts.ownReport()) });
+    });
+  }
+
+  /** Returns the voter's report, unless it is outdated. */
+  of(voter: bigint): ProgressReport | undefined {
+    const received = this.#received.get(voter);
+    return received && this.#parts.clock.monotonicMs() < received.untilMs
+      ? received.report
+      : undefined;
+  }
+
+  all(): ProgressReport[] {
+    return this.#parts.node.raft.configuration.voters.flatMap((voter) => this.of(voter) ?? []);
+  }
+
+  /** A follower tells the leader of its stalled writes, and a leader that knows of a stall asks all voters. */
+  tick(): void {
+    const { node, transport, clock, electionTimeoutMs, ownReport } = this.#parts;
+    const own = ownReport();
+    const isStalled =
+      own.stalledMs > 0 || (node.isLeader() && this.all().some(({ stalledMs }) => stalledMs > 0));
+    if (!isStalled || clock.monotonicMs() < this.#nextMs) return;
+    this.#nextMs = clock.monotonicMs() + INTERVAL_ELECTIONS * electionTimeoutMs;
+    const body = encode(own);
+    for (const voter of node.raft.configuration.voters) {
+      if (voter === node.memberId || !(node.isLeader() || voter === node.leader())) continue;
+      transport.request(voter, REQUEST, body, AGE_ELECTIONS_MAX * electionTimeoutMs, (answer) => {
+        if (answer?.status === 0) this.#receive(voter, answer.body);
+      });
+    }
+  }
+
+  #receive(from: bigint, body: Uint8Array): void {
+    const { node, clock, electionTimeoutMs } = this.#parts;
+    if (body.length < REPORT_BYTES || !node.raft.configuration.voters.includes(from)) return;
+    const view = new DataView(body.buffer, body.byteOffset);
+    const values = FIELDS.map((field, at) => [field, view.getFloat64(8 * at)]);
+    const untilMs = clock.monotonicMs() + AGE_ELECTIONS_MAX * electionTimeoutMs;
+    this.#received.set(from, { report: Object.fromEntries(values), untilMs });
+  }
+}
+
+function encode(report: ProgressReport): Uint8Array {
+  const view = new DataView(new ArrayBuffer(REPORT_BYTES));
+  for (const [at, field] of FIELDS.entries()) view.setFloat64(8 * at, report[field]);
+  return new Uint8Array(view.buffer);
+}
