@@ -88,7 +88,7 @@ async function statusOf(session: Session, endpoint: string): Promise<StatusRespo
     const request = { method: "POST", body: utf8("{}") };
     const page = await memberPage(session, endpoint, "/v3/maintenance/status", request);
     if (page.status !== 200) throw new Error(CATCHING_UP);
-    return fromJson("etcdserverpb.StatusResponse", JSON.parse(page.text)) as never;
+    return fromJson("StatusResponse", JSON.parse(page.text)) as never;
   }
 }
 
