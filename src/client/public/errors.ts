@@ -5,6 +5,7 @@ import {
   errAuthFailed,
   errLeaseNotFound,
   errNoSpace,
+  errRequestTooLarge,
   errRequestTooManyRequests,
   errTooManyOps,
   GrpcCode,
@@ -252,10 +253,17 @@ const REFUSALS: ReadonlyMap<number, ErrorCode> = new Map([
 
 const UNSENT_RESPONSE = "grpc: trying to send message larger than max";
 
-const TXN_LIMIT =
-  "; by default, the limit is 128 writes and 128 conditions or reads. " +
-  'To raise it, run "cairn ctl --endpoints URL config set max-txn-ops N". ' +
-  "For an opened directory, pass its path as the URL, such as ./store";
+const OVERSIZED_REQUEST = "grpc: received message larger than max";
+
+function limitHint(limit: string, setting: string): string {
+  return (
+    `; by default, the limit is ${limit}. To raise it, run "cairn ctl --endpoints URL config set ${setting} N". ` +
+    "For an opened directory, pass its path as the URL, such as ./store"
+  );
+}
+
+const TXN_LIMIT = limitHint("128 writes and 128 conditions or reads", "max-txn-ops");
+const SIZE_LIMIT = limitHint("1.5 MiB (1572864 bytes) for a whole request", "max-request-bytes");
 
 const RETENTION_HINT =
   '; it may precede a restore or the retention (the option "history" of open, or auto-compaction-retention)';
@@ -295,6 +303,9 @@ function toKvError(error: EtcdError, isWrite: boolean, signal: AbortSignal | und
     return new CompactedError(message + RETENTION_HINT);
   if (message === errStoreReplaced.message) return new CompactedError(message);
   if (message === errTooManyOps.message) return new KvError("INVALID", message + TXN_LIMIT);
+  if (message === errRequestTooLarge.message) return new KvError("INVALID", message + SIZE_LIMIT);
+  if (isWrite && message.startsWith(OVERSIZED_REQUEST))
+    return new KvError("LIMIT", message + SIZE_LIMIT);
   if (message === errLeaseNotFound.message) return new LeaseLostError(message);
   if (message === errRequestTooManyRequests.message) return new KvError("LIMIT", message);
   if (isTokenError(error) || message === errAuthFailed.message)

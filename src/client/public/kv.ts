@@ -445,6 +445,7 @@ export class Kv {
         yield term;
       } finally {
         await term.release();
+        await this.#scope.untilReleased();
       }
     }
   }
@@ -491,7 +492,8 @@ export class Kv {
   }
 
   /**
-   * Releases leases and locks, resigns from elections, cancels watches and closes the connections.
+   * Aborts the signals of leases, locks and terms, and releases them, which takes at most 5 seconds. Then the loops of
+   * watches and elections throw a `CanceledError`, and the connections are closed.
    *
    * @example
    * await kv.close();

@@ -26,6 +26,7 @@ export class Lease implements Held {
   readonly #scope: Scope;
   readonly #keeper: LeaseKeeper;
   readonly #over = new AbortController();
+  #revoked: Promise<void> | undefined;
 
   private constructor(scope: Scope, id: bigint, lifeMs: number) {
     this.#scope = scope;
@@ -35,7 +36,8 @@ export class Lease implements Held {
       onRenewed: () => {},
       onEnd: (error: EtcdError | null) => {
         if (this.signal.aborted) return;
-        this.#end(new LeaseLostError(error?.message));
+        scope.drop(this);
+        this.#over.abort(new LeaseLostError(error?.message));
         scope.revocations.add(id);
       },
     };
@@ -93,20 +95,26 @@ export class Lease implements Held {
    * await lease.release();
    */
   async release(): Promise<void> {
-    if (this.signal.aborted) return;
-    this.#end(new LeaseLostError("the lease was released"));
-    this.#keeper.stop();
-    const id = leaseId(this.id);
-    if (!(await tryToRevoke(this.#scope.root.etcd, id))) this.#scope.revocations.add(id);
+    if (!this.signal.aborted) {
+      // The request is sent after all signals that the caller aborts now, and their listeners can wait for it.
+      this.#revoked = Promise.resolve().then(() => this.#revoke());
+      this.#over.abort(new LeaseLostError("the lease was released"));
+      this.#keeper.stop();
+    }
+    await this.#revoked;
   }
 
   [Symbol.asyncDispose](): Promise<void> {
     return this.release();
   }
 
-  #end(reason: LeaseLostError): void {
-    this.#scope.drop(this);
-    this.#over.abort(reason);
+  async #revoke(): Promise<void> {
+    const id = leaseId(this.id);
+    try {
+      if (!(await tryToRevoke(this.#scope.root.etcd, id))) this.#scope.revocations.add(id);
+    } finally {
+      this.#scope.drop(this);
+    }
   }
 }
 

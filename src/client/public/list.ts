@@ -93,15 +93,19 @@ export function listingOf(scope: Scope, prefix: Uint8Array, options: ListOptions
       isComplete = true;
       return;
     }
-    for await (const page of (options.at ? pagesOf : latestPagesOf)(scope, range, options)) {
-      const finalKv = page.more ? null : page.kvs.at(-1);
-      revision ??= page.revision;
-      isComplete = page.kvs.length === 0;
-      for (const kv of page.kvs) {
-        lastKey = kv.key;
-        isComplete = kv === finalKv;
-        yield scope.entryOf(kv);
+    try {
+      for await (const page of (options.at ? pagesOf : latestPagesOf)(scope, range, options)) {
+        const finalKv = page.more ? null : page.kvs.at(-1);
+        revision ??= page.revision;
+        isComplete = page.kvs.length === 0;
+        for (const kv of page.kvs) {
+          lastKey = kv.key;
+          isComplete = kv === finalKv;
+          yield scope.entryOf(kv);
+        }
       }
+    } finally {
+      await scope.untilReleased();
     }
   }
   return Object.defineProperties(entries(), {

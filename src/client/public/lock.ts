@@ -95,6 +95,7 @@ export class Lock {
         if (place !== null) return new Lock(scope, lease, place, isTerm);
       }
     } catch (error) {
+      await scope.untilReleased();
       throw publicError(error, false, signal);
     }
   }

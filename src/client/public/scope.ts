@@ -1,11 +1,13 @@
 /** Parts that the client's methods share: calls, the namespace before all keys, and what ends with the client. */
 import type { KeyValue } from "../../api/index.ts";
 import { concatBytes, EMPTY_BYTES, type KeyRange, rangeOfPrefix } from "../../base/bytes.ts";
+import { pause } from "../../io/index.ts";
 import { type Calls, callsOf } from "../calls.ts";
 import type { EtcdClient } from "../etcd-client.ts";
 import { track } from "../open-calls.ts";
 import type { CallOptions as EtcdCallOptions } from "../options.ts";
 import { retry } from "../retry.ts";
+import { abortWith } from "./abort-with.ts";
 import { Entry } from "./entry.ts";
 import { CanceledError, publicError, TimeoutError, UnavailableError } from "./errors.ts";
 import { Revocations } from "./revocations.ts";
@@ -44,7 +46,8 @@ export class Scope {
   /** Scope of the client that this one was made from. It has the connections. */
   readonly #outer: Scope | null;
   readonly #held = new Set<Held>();
-  #isClosed = false;
+  /** Set by `close`, and resolved once all resources have been released. */
+  #released: Promise<unknown> | null = null;
 
   constructor(etcd: EtcdClient, prefix: Uint8Array, timeoutMs: number, outer: Scope | null = null) {
     this.etcd = etcd;
@@ -99,9 +102,36 @@ export class Scope {
   }
 
   async close(): Promise<void> {
-    this.#isClosed = true;
-    await Promise.all(Array.from(this.#held, (held) => held.release()));
+    if (this.#released === null) {
+      // The listeners of the signals run at once, and must already find the client closed.
+      let resolve: (releases: Promise<unknown>) => void;
+      this.#released = new Promise((each) => {
+        resolve = each;
+      });
+      resolve!(Promise.all(Array.from(this.#held, (held) => held.release())));
+    }
+    await this.#released;
     if (this.etcd !== this.#outer?.etcd) this.etcd.close();
+  }
+
+  /** Waits until a `close` that has begun has released the locks. An error before that could end the program. */
+  async untilReleased(): Promise<void> {
+    await Promise.allSettled([this.#released, this.#outer?.untilReleased()]);
+  }
+
+  /** Waits for a time, or until the signal aborts. Throws if the client is closed. */
+  async pause(delayMs: number, signal: AbortSignal | undefined): Promise<void> {
+    const end = new AbortController();
+    const resource = { release: async () => end.abort() };
+    const forget = signal && abortWith(end, signal);
+    try {
+      this.hold(resource);
+      await pause(this.etcd.clock, delayMs, end.signal);
+    } finally {
+      forget?.();
+      this.drop(resource);
+      await this.untilReleased();
+    }
   }
 
   keyOf(key: Key): Uint8Array {
@@ -137,7 +167,7 @@ export class Scope {
 
   /** Other clients may go on over the same connections when this one is closed. */
   #checkOpen(): void {
-    if (this.#isClosed) throw new CanceledError("the client was closed");
+    if (this.#released !== null) throw new CanceledError("the client was closed");
     if (this.#outer !== null) this.#outer.#checkOpen();
   }
 

@@ -2,7 +2,7 @@
 import type { KeyValue, RequestOpInit } from "../../api/index.ts";
 import { backoffDelayMs } from "../../base/backoff-delay.ts";
 import { latin1Text } from "../../base/bytes.ts";
-import { pause } from "../../io/index.ts";
+import type { EtcdClient } from "../etcd-client.ts";
 import type { PutExpiry } from "../expiring-write.ts";
 import { callback, checkOptions, clamped, type Rules, reject } from "./arguments.ts";
 import { compareRevision, type PutOperationOptions } from "./conditions.ts";
@@ -38,6 +38,7 @@ const TRANSACTION_RULES: Rules<TransactionOptions> = {
 
 const TRIES_DEFAULT = 100;
 const PAUSE_MS_MAX = 250;
+const SLOTS_PER_WINDOW = 4;
 /** A transaction is too slow for the history once compactions have cost it both this many attempts and this time. */
 const COMPACTED_TRIES_MAX = 3;
 const COMPACTED_MS_MAX = 10_000;
@@ -148,6 +149,11 @@ export class Transaction {
     return (await this.#commit()) ? { result } : null;
   }
 
+  /** Returns the keys that the attempt has both read and written. @internal */
+  modifiedKeys(): string[] {
+    return [...this.#writes.keys()].filter((id) => this.#reads.has(id));
+  }
+
   /** Writes what was noted. Returns false if a key that was read has changed. */
   async #commit(): Promise<boolean> {
     // All reads are of one revision already.
@@ -211,6 +217,35 @@ export class Transaction {
   }
 }
 
+/**
+ * For each client and contended key, the end of the last time slot that a retry has reserved. Retries share no promise,
+ * because in a Cloudflare Worker, any of them may stop running.
+ */
+const slotsOfClients = new WeakMap<EtcdClient, Map<string, number>>();
+
+/**
+ * Waits before a retry. A random pause separates it from other clients. The retries of one client also take turns on
+ * their keys, in slots that grow with each conflict, so that a burst of any size spreads out as far as it needs to.
+ */
+async function awaitTurn(
+  scope: Scope,
+  keys: readonly string[],
+  windowMs: number,
+  signal: AbortSignal | undefined,
+): Promise<void> {
+  const slots = slotsOfClients.get(scope.root.etcd) ?? new Map<string, number>();
+  slotsOfClients.set(scope.root.etcd, slots);
+  const nowMs = scope.etcd.clock.monotonicMs();
+  const startMs = Math.max(nowMs, ...keys.map((key) => slots.get(key) ?? 0));
+  const endMs = startMs + windowMs / SLOTS_PER_WINDOW;
+  for (const key of keys) slots.set(key, endMs);
+  try {
+    await scope.pause(Math.max(startMs - nowMs, Math.random() * windowMs), signal);
+  } finally {
+    for (const key of keys) if (slots.get(key) === endMs) slots.delete(key);
+  }
+}
+
 export async function runTransaction<Result>(
   scope: Scope,
   work: (transaction: Transaction) => Promise<Result>,
@@ -222,13 +257,16 @@ export async function runTransaction<Result>(
   const { clock } = scope.etcd;
   let compactedTries = 0;
   let compactedMs = 0;
+  let transaction: Transaction | undefined;
   for (let number = 0; number < tries; number++) {
     // Many who try at the same time, again and again, would let only one through each time.
     if (number > 1) {
-      await pause(clock, Math.random() * backoffDelayMs(number, 1, PAUSE_MS_MAX), options.signal);
+      const windowMs = backoffDelayMs(number, 1, PAUSE_MS_MAX);
+      await awaitTurn(scope, transaction!.modifiedKeys(), windowMs, options.signal);
     }
     const startMs = clock.monotonicMs();
-    const outcome = await new Transaction(scope, options).attempt(work);
+    transaction = new Transaction(scope, options);
+    const outcome = await transaction.attempt(work);
     if (outcome === null) continue;
     if ("result" in outcome) return outcome.result;
     compactedTries++;

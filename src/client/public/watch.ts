@@ -161,9 +161,9 @@ export function changesOf(
     isStarted = true;
     const { signal } = end;
     const resource = { release: async () => end.abort() };
-    scope.hold(resource);
     const forget = options.signal === undefined ? null : abortWith(end, options.signal);
     try {
+      scope.hold(resource);
       if (snapshot) yield* fromSnapshot(scope, range, { ...options, signal });
       else {
         const first = await start;
@@ -179,6 +179,7 @@ export function changesOf(
     } finally {
       forget?.();
       scope.drop(resource);
+      await scope.untilReleased();
     }
   }
   // A generator queues `return` behind a pending `next`, which would wait for the next change.
