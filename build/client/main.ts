@@ -5,6 +5,7 @@
 import { mkdirSync } from "node:fs";
 import { join } from "node:path";
 import type { BunPlugin } from "bun";
+import { writeBunEntry, writeMemberScript } from "./bun-entries.ts";
 import { writeDeclarations } from "./declarations.ts";
 import { SMALL_TABLES } from "./small-tables.ts";
 
@@ -60,6 +61,7 @@ export async function writeLibraries(directory: string): Promise<void> {
     await writeLibrary(name, directory, "cjs");
   }
   await writeFetchLibrary(directory);
+  await writeMemberScript(directory);
   writeDeclarations(LIBRARIES, directory);
 }
 
@@ -78,6 +80,7 @@ export async function writeLibrary(
     ...(format === "cjs" && COMMONJS),
     plugins: [sharedClient(format)],
   });
+  if (format === "esm") await writeBunEntry(name, directory);
 }
 
 /** Writes the client and `open` for runtimes without sockets. They have the same types as the others. */

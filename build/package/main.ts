@@ -60,6 +60,7 @@ switch (process.argv[2]) {
   case "--release":
     for (const target of PACKAGE_TARGETS.filter(isWanted)) await packPlatform(manifest, target);
     await writeLib();
+    writeFileSync(join(lib, NOTICES), notices(bundledPackages()));
     copyFileSync(manifestPath, join(root, "dist", "package.json"));
     writeFileSync(manifestPath, toJson(mainManifest(manifest)));
 }

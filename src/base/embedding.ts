@@ -1,4 +1,14 @@
 /** Definitions that the npm package shares with the members that it starts. They are not a public interface. */
+import { CAIRN_VERSION } from "./version.ts";
+
+/** Path prefix of files inside of an executable that Bun has compiled. */
+export const EMBEDDED_PATH = /^(\/\$bunfs|[A-Z]:[/\\]~BUN)[/\\]/;
+
+/** On Linux, this is the running executable even after a deployment has replaced its file. */
+export const OWN_EXECUTABLE = "/proc/self/exe";
+
+/** Global symbol of the function that returns the path of the member's script in a compiled application. */
+export const MEMBER_SCRIPT_KEY = `cairn-kv.member-script.${CAIRN_VERSION}`;
 
 /**
  * How a program runs its member: with `startMember` or `startCluster` at a fixed address ("started"), with

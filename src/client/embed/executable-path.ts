@@ -6,8 +6,10 @@
  */
 import { existsSync, readFileSync, realpathSync, statSync } from "node:fs";
 import nodeModule from "node:module";
-import { dirname, join } from "node:path";
+import { dirname, join, sep } from "node:path";
+import { CAIRN_VERSION } from "../../base/version.ts";
 import { MemberError } from "./member-error.ts";
+import { checkOwners, embeddedScript, executableDirectory } from "./single-executable.ts";
 import { referToTracedFiles } from "./traced-files.ts";
 
 const SUFFIX = process.platform === "win32" ? ".exe" : "";
@@ -30,15 +32,18 @@ function origins(): (string | undefined)[] {
 export function executablePath(): string {
   // This is never true, but keeps bundlers from removing the function.
   if (process.pid < 0) referToTracedFiles(process.title);
-  return findExecutable(
+  const path = findExecutable(
     origins(),
     OWN_FILE?.endsWith(".ts") ? ["dist/cairn"] : ["lib/cairn", "etcd"],
   );
+  const directory = executableDirectory();
+  if (directory !== null) checkOwners(directory, path);
+  return path;
 }
 
 /** Returns the version of the package on disk, which an upgrade may have changed since this code was loaded. */
 export function installedVersion(): string {
-  return versionOf(mainManifest(origins()));
+  return embeddedScript() === null ? versionOf(mainManifest(origins())) : CAIRN_VERSION;
 }
 
 /** `origins` are the files from which packages are resolved, and `places` are relative to the package `cairn-kv`. */
@@ -105,6 +110,13 @@ export function runsOnMusl(): boolean {
 function mainManifest(origins: readonly (string | undefined)[]): string {
   const main = findManifest("cairn-kv", origins);
   if (main !== undefined) return main;
+  const directory = executableDirectory();
+  if (directory !== null) {
+    throw new MemberError(
+      `cannot find the package cairn-kv in ${join(directory, "node_modules")}. Install it there, ` +
+        'or compile the sources of this program with "bun build --compile", which embeds the member',
+    );
+  }
   throw new MemberError(
     "cannot find the package cairn-kv, which contains the executable. A bundled program needs " +
       `cairn-kv in a node_modules directory next to the bundle or in a parent directory. ${TRACING_ADVICE}`,
@@ -112,6 +124,12 @@ function mainManifest(origins: readonly (string | undefined)[]): string {
 }
 
 function findManifest(name: string, origins: readonly (string | undefined)[]): string | undefined {
+  const directory = executableDirectory();
+  if (directory !== null) {
+    // Such a program can be copied anywhere, so its parent directories are not a part of its project.
+    const path = [directory, "node_modules", name, "package.json"].join(sep);
+    return existsSync(path) ? path : undefined;
+  }
   // Bundlers replace a call of `createRequire` that they recognize with their own module table.
   const requireFrom = Reflect.get(nodeModule, "createRequire");
   for (const origin of origins) {

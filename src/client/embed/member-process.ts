@@ -13,6 +13,7 @@ import { executablePath, startFailureText } from "./executable-path.ts";
 import { inheritedEnvironment } from "./member-environment.ts";
 import { readLines } from "./member-log.ts";
 import { argumentsOf, MemberRun, type RunOptions } from "./member-run.ts";
+import { embeddedScript, prepareSelfStart } from "./single-executable.ts";
 
 export interface ProcessOptions {
   /** Default: "started". Only a shared member outlives this program. */
@@ -42,7 +43,9 @@ export class MemberProcess extends MemberRun {
     if (isRestart) env[RESTART_VARIABLE] = "1";
     if (Number.isFinite(historyMs)) env[HISTORY_VARIABLE] = String(historyMs);
     if (tool !== undefined) env[TOOL_VARIABLE] = "1";
-    const [path = executablePath(), ...words] = tool ?? [];
+    const script = embeddedScript();
+    const [path = script === null ? executablePath() : prepareSelfStart(script, env), ...words] =
+      tool ?? [];
     const child = spawn(path, [...words, "server", ...argumentsOf(options.flags)], {
       argv0: "cairn", // in a release archive, the file has the name of another program
       // Ctrl-C signals the whole process group, but the program may need its member to shut down.

@@ -5,11 +5,13 @@ import { Worker } from "node:worker_threads";
 import { clock } from "./clock.ts";
 import { executablePath } from "./executable-path.ts";
 import { argumentsOf, MemberRun, type RunOptions } from "./member-run.ts";
+import { embeddedScript } from "./single-executable.ts";
 
 /**
  * Returns the code for a Worker of this version of Bun, or null where a member needs a process of its own.
  */
 export function threadCode(): string | null {
+  if (embeddedScript() !== null) return null;
   const { bun } = process.versions;
   const path = join(dirname(executablePath()), `member-thread-${bun}.js`);
   return existsSync(path) ? path : null;

@@ -19,6 +19,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { repositoryDirectory as root } from "../../support/reference.ts";
 import { checkTypes, filesOf, pack, run } from "./commands.ts";
+import { runHonoExample } from "./hono-example.ts";
 import { runWorkerExample } from "./worker-example.ts";
 
 /** What npm itself starts, and git; nothing else is on the path. */
@@ -92,6 +93,7 @@ async function tryOut(source: string): Promise<void> {
     // In this version of Bun, a member runs in a thread.
     run(folder, [process.execPath, "first-version.mjs"], user);
     await runWorkerExample(folder);
+    await runHonoExample(folder);
   } finally {
     process.kill(-member.pid, "SIGTERM");
     await member.exited;

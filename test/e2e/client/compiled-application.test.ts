@@ -1,0 +1,104 @@
+// Applications that `bun build --compile` turns into one file with their member. The way in which the package embeds
+// the member depends on Bun's bundler, so these tests matter most when Bun is upgraded.
+import { afterAll, beforeAll, expect, test } from "bun:test";
+import {
+  chownSync,
+  cpSync,
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  realpathSync,
+  rmSync,
+  statSync,
+  symlinkSync,
+  writeFileSync,
+} from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { writeMemberScript } from "../../../build/client/bun-entries.ts";
+import { describeLong } from "../../support/long-test.ts";
+import { createProject, membersOf } from "../../support/user-project.ts";
+
+let project;
+let machine;
+
+function build(name, source, ...flags) {
+  if (source !== null) writeFileSync(join(project, name), source);
+  const outfile = join(project, `${name}.out${flags.includes("--compile") ? "" : ".js"}`);
+  const command = [process.execPath, "build", name, `--outfile=${outfile}`, ...flags];
+  const { exitCode, stderr } = Bun.spawnSync(command, { cwd: project });
+  expect(exitCode, String(stderr)).toBe(0);
+  return outfile;
+}
+
+function run(path) {
+  const { stdout, stderr } = Bun.spawnSync([path], { cwd: machine, env: {} });
+  return `${stdout}${stderr}`;
+}
+
+describeLong("a compiled application", () => {
+  beforeAll(async () => {
+    project = await createProject();
+    machine = realpathSync(mkdtempSync(join(tmpdir(), "cairn-machine-")));
+    await writeMemberScript(join(project, "node_modules", "cairn-kv", "lib"));
+  });
+  afterAll(() => {
+    for (const directory of [project, machine]) rmSync(directory, { recursive: true });
+  });
+
+  test("runs its members without the package, and its own code only once", async () => {
+    const source = `import { appendFileSync, rmSync } from "node:fs";
+      import { open } from "cairn-kv";
+      import { startMember } from "cairn-kv/member";
+      appendFileSync(${JSON.stringify(join(machine, "starts"))}, "main ");
+      await using member = await startMember();
+      await using memory = await open(":memory:");
+      await using kv = await open("store", { timeout: "1m" });
+      for (const each of [member.connect(), memory, kv]) await each.increment("a");
+      console.log("started");
+      await process.stdin.toArray();
+      console.log(await kv.increment("a"));`;
+    const path = join(machine, "app");
+    cpSync(build("app.ts", source, "--compile"), path);
+    writeFileSync(join(machine, ".env"), "ETCD_NAME=other\n");
+    writeFileSync(join(machine, "bunfig.toml"), 'preload = ["./preload.js"]');
+    writeFileSync(
+      join(machine, "preload.js"),
+      'require("fs").appendFileSync("starts", "preload ");',
+    );
+    const child = Bun.spawn([path], { cwd: machine, env: {}, stdin: "pipe", stderr: "pipe" });
+    const reader = child.stdout.getReader();
+    const read = async () => new TextDecoder().decode((await reader.read()).value);
+    expect(await read()).toBe("started\n");
+    // A deployment removes the file, and the member must still restart.
+    if (process.platform === "linux") rmSync(path);
+    process.kill(membersOf(join(machine, "store"))[0], "SIGKILL");
+    child.stdin.end();
+    expect([await read(), await child.exited], await child.stderr.text()).toEqual(["2\n", 0]);
+    expect(readFileSync(join(machine, "starts"), "utf8")).toBe("preload main ");
+  });
+
+  test("does not grow if it only connects", () => {
+    const source =
+      'import { connect, MemberError } from "cairn-kv"; console.log(connect, MemberError);';
+    const bytes = statSync(build("client.ts", source, "--compile")).size;
+    const emptyBytes = statSync(build("empty.ts", "console.log(1);", "--compile")).size;
+    expect(bytes - emptyBytes).toBeLessThan(1_000_000);
+  });
+
+  test("that was bundled first needs the package directly beside its real path", () => {
+    const source = `import { open } from "cairn-kv";
+      await open(":memory:").then(() => console.log("opened"), (error) => console.log(error.message));`;
+    const bundle = build("bundled.ts", source, "--target=bun", "--reject-unresolved");
+    expect(statSync(bundle).size).toBeLessThan(1_000_000);
+    const path = build("bundled.ts.out.js", null, "--compile");
+    symlinkSync(path, join(machine, "link"));
+    expect(run(join(machine, "link"))).toBe("opened\n");
+    mkdirSync(join(project, "below"));
+    cpSync(path, join(project, "below", "app"));
+    expect(run(join(project, "below", "app"))).toStartWith("cannot find the package cairn-kv in");
+    if (process.geteuid() !== 0) return;
+    chownSync(join(project, "node_modules"), 1234, 1234);
+    expect(run(path)).toContain("belongs to user 1234");
+  });
+});
