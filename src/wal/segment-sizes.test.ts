@@ -29,6 +29,12 @@ function newLog(capacityBytes = Number.POSITIVE_INFINITY) {
   return { disk, options, log, write, sizes };
 }
 
+test("the lower limit of an opened store does not apply to a slow disk", () => {
+  const sizes = new SegmentSizes({ ...newLog().options, fastSegmentBytes: 500_000 });
+  expect(sizes.afterCut(1, 500_000, 500_000, 500_000)).toBe(500_000);
+  expect(sizes.forSyncTime(1000, 500_000)).toBe(2_000_000);
+});
+
 test("segments double under load, and become small again without it", () => {
   const { log, write, sizes } = newLog();
   write(110);

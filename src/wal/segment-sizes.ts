@@ -20,12 +20,15 @@ export class SegmentSizes {
   /** Size of the largest segment that the disk allowed at the latest cut. */
   bytesMax: number;
   readonly #configuredBytesMax: number;
+  readonly #fastBytesMax: number;
   readonly #disk: Disk;
   readonly #directory: string;
   #cutMs: number;
   #writtenAtCutBytes = 0;
 
-  constructor({ disk, directory, clock, segmentBytes = DEFAULT_SEGMENT_BYTES }: WalOptions) {
+  constructor(options: WalOptions) {
+    const { disk, directory, clock, segmentBytes = DEFAULT_SEGMENT_BYTES } = options;
+    this.#fastBytesMax = options.fastSegmentBytes ?? segmentBytes;
     this.#disk = disk;
     this.#directory = directory;
     this.#configuredBytesMax = segmentBytes;
@@ -43,7 +46,8 @@ export class SegmentSizes {
     const forLoad = (filledBytes * SEGMENT_MS) / Math.max(1, nowMs - this.#cutMs);
     this.#cutMs = nowMs;
     this.#writtenAtCutBytes = writtenBytes;
-    return this.#limit(Math.min(forLoad, 2 * Math.max(segmentBytes, filledBytes)), logBytes);
+    const doubled = 2 * Math.max(segmentBytes, filledBytes);
+    return this.#limit(Math.min(forLoad, doubled, this.#fastBytesMax), logBytes);
   }
 
   /** Returns the least size for a segment that begins now. A slow disk gets the largest one, whatever the load. */

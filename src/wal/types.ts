@@ -27,6 +27,8 @@ export interface WalOptions {
   readonly directory: string;
   /** Size of the largest segment, if it is not the default. */
   readonly segmentBytes?: number;
+  /** A lower limit for segments, which applies unless the disk's syncs are slow. */
+  readonly fastSegmentBytes?: number;
   /** Needed for durations and the mark of a quiet log. */
   readonly clock?: Clock;
   readonly observer?: WalObserver;

@@ -32,8 +32,20 @@ export class Defragmenter {
     this.#parts = parts;
   }
 
+  /** Like `run`, but stops early if `mustYield` returns true while no other caller waits. */
+  runUnless(mustYield: () => boolean, done: (isComplete: boolean) => void): void {
+    let isComplete = true;
+    this.run(
+      () => done(isComplete),
+      () => {
+        isComplete = this.#waiting.length > 1 || !mustYield();
+        return isComplete;
+      },
+    );
+  }
+
   /** Starts a defragmentation, or joins the running one, and calls `done` when it has finished. */
-  run(done: () => void): void {
+  run(done: () => void, mayContinue: () => boolean = () => true): void {
     if (this.#waiting.push(done) > 1) return;
     const { database, background, committer, logger, clock, instruments } = this.#parts;
     const startMs = clock.monotonicMs();
@@ -46,7 +58,7 @@ export class Defragmenter {
     runCommittingTask(
       background,
       committer,
-      () => defragmentation.step(),
+      () => (mayContinue() ? defragmentation.step() : "done"),
       () => {
         const tookMs = clock.monotonicMs() - startMs;
         instruments.defragsInFlight.add(-1);

@@ -2,7 +2,7 @@
  * Defines the input and the result of a member's start (bootstrap.ts): its settings, and the state
  * found on disk.
  */
-import type { Embedding } from "../../base/embedding.ts";
+import { type Embedding, isOpened } from "../../base/embedding.ts";
 import type { MemberPaths } from "../../base/member-paths.ts";
 import type { Database } from "../../database/index.ts";
 import type { Clock, Disk, DiskError, Logger, Random } from "../../io/index.ts";
@@ -84,6 +84,9 @@ export interface Bootstrapped extends Pick<MemberPaths, "snapshotDirectory" | "d
   readonly remotes: readonly PeerAddress[];
 }
 
+/** A store of `open` keeps two segments of this size after a burst, instead of two of the largest. */
+const OPENED_SEGMENT_BYTES = 4_000_000;
+
 export function walOptions(options: BootstrapOptions): WalOptions {
   const { disk, clock, walDirectory, walSegmentBytes, walObserver } = options;
   return {
@@ -92,6 +95,7 @@ export function walOptions(options: BootstrapOptions): WalOptions {
     clock,
     releaseFor,
     ...(walSegmentBytes === undefined ? {} : { segmentBytes: walSegmentBytes }),
+    ...(isOpened(options.embedding) && { fastSegmentBytes: OPENED_SEGMENT_BYTES }),
     ...(walObserver === undefined ? {} : { observer: walObserver }),
   };
 }

@@ -3,6 +3,7 @@
  * data with other members. Changes of the state go through the log like those of clients.
  */
 
+import { isOpened } from "../../base/embedding.ts";
 import { ETCD_VERSION } from "../../base/version.ts";
 import { CorruptionChecker } from "../corruption/corruption-checker.ts";
 import { MemberHashes } from "../corruption/member-hashes.ts";
@@ -15,6 +16,7 @@ import { Compactor } from "../maintenance/compactor.ts";
 import { Defragmenter } from "../maintenance/defragmenter.ts";
 import { DowngradeMonitor } from "../maintenance/downgrade-monitor.ts";
 import { LogTrimmer } from "../maintenance/log-trimmer.ts";
+import { StoreShrinker } from "../maintenance/store-shrinker.ts";
 import { VersionLog } from "../membership/cluster-version.ts";
 import { memoryLogShare } from "../memory/memory-shares.ts";
 import { configurationOf } from "../snapshots/snapshot-metadata.ts";
@@ -80,6 +82,11 @@ export function buildUpkeep(options: MemberOptions, core: CoreParts, parts: Part
       if (isInMemory) core.memory.noteReleased(bytes);
     },
   });
+  const shrinker =
+    isOpened(options.embedding) && !isInMemory
+      ? new StoreShrinker({ database, store, wal, defragmenter, memory: core.memory, clock, disk })
+      : null;
+  if (shrinker !== null) parts.add(shrinker);
   const compactor = new Compactor({
     store,
     background,
@@ -93,6 +100,7 @@ export function buildUpkeep(options: MemberOptions, core: CoreParts, parts: Part
     memory: core.memory,
     onFinished: () => {
       if (isInMemory) defragmenter.reclaim();
+      shrinker?.onApplied();
     },
   });
   parts.add({ start: () => compactor.wake(), onApplied: () => compactor.wake() });
