@@ -18,6 +18,7 @@ import { open } from "../../../src/client/embed/main.ts";
 import { cairnCommand } from "../../support/cairn-command.ts";
 import { describeLong, longTest } from "../../support/long-test.ts";
 import { testWithProgram } from "../../support/other-program.ts";
+import { repositoryDirectory } from "../../support/reference.ts";
 import { until } from "../../support/until.ts";
 import {
   createProject,
@@ -193,6 +194,16 @@ describeLong("open", () => {
       await until(() => membersOf(store).length === 0);
     });
   }
+
+  test("the guide's program releases its election on SIGTERM, and exits with 0", async () => {
+    const guide = readFileSync(join(repositoryDirectory, "docs/guides/embedding.md"), "utf8");
+    writeFileSync(join(project, "worker.mjs"), /## Shut down.*?```ts\n(.*?)```/s.exec(guide)[1]);
+    const child = Bun.spawn([RUNTIME, "worker.mjs"], { cwd: project });
+    await child.stdout.getReader().read();
+    await using kv = await open(join(project, "store"));
+    child.kill("SIGTERM");
+    expect([await child.exited, await kv.leader("worker")]).toEqual([0, null]);
+  });
 
   testWithProgram("minio", "minio", "a bucket outlives its member and its program", async () => {
     const s3 = await startS3("minio");
