@@ -5,10 +5,8 @@ import type { CellResult } from "../../support/faults/judged-cell.ts";
 type Figures = Record<string, number>;
 
 const CALLS = ["put", "largePut", "read", "serializableRead", "newWatch", "grant"];
-/** Any of these is a bug, whatever other stores do. */
-export const VIOLATIONS = ["staleReads", "wrongEvents", "earlyExpiries", "unhealthyMembers"];
-/** If the judge itself ran this late, the machine was too busy for the figures to be trusted. */
-const DISTURBED_SECONDS = 0.5;
+/** If a member waited for a core for this share of the time, the machine was too busy for the figures to be trusted. */
+const DISTURBED_PERCENT = 40;
 /** A figure is clearly worse if it exceeds the other one times this factor, plus its margin. */
 const FACTOR = 1.25;
 /** Elections take a random time, and the client reconnects after a random delay. */
@@ -30,10 +28,15 @@ const MARGINS: Figures = {
   recoverySeconds: 5,
 };
 
-export function worseFigures(own: Figures, other: Figures): string[] {
-  return Object.keys(MARGINS).filter(
-    (name) => (own[name] ?? 0) > (other[name] ?? 0) * FACTOR + MARGINS[name],
-  );
+export function worseFigures(own: Figures, other: Figures, holdSeconds: number): string[] {
+  // Nothing can lag while a store takes no writes.
+  const extraPause = Math.max(0, (other.putPauseSeconds ?? 0) - (own.putPauseSeconds ?? 0));
+  return Object.keys(MARGINS).filter((name) => {
+    const [value, limit] = [own[name] ?? 0, (other[name] ?? 0) * FACTOR + MARGINS[name]];
+    if (!name.endsWith("LagSeconds")) return value > limit;
+    // A lag beyond the hold only shows how long the fault took to inject.
+    return Math.min(value, holdSeconds) > limit + extraPause;
+  });
 }
 
 const COLUMNS = {
@@ -58,7 +61,7 @@ export function tableLine(cell: string, subject: string, figures: Figures): stri
   const columns = Object.values(COLUMNS).map((names) =>
     names.map((name) => figures[name] ?? 0).join(" / "),
   );
-  const note = figures.judgeDelaySeconds >= DISTURBED_SECONDS ? " (short of CPU time)" : "";
+  const note = figures.cpuWaitPercent >= DISTURBED_PERCENT ? " (short of CPU time)" : "";
   return `| ${cell} | ${subject}${note} | ${columns.join(" | ")} |`;
 }
 

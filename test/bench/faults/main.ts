@@ -3,7 +3,7 @@ import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node
 import { join, resolve } from "node:path";
 import { parseArgs } from "node:util";
 import { CELLS, type Cell, FAULTS, partsOf } from "../../support/faults/catalog.ts";
-import { buildJudge } from "../../support/faults/judge.ts";
+import { buildJudge, VIOLATIONS } from "../../support/faults/judge.ts";
 import { judgeCell } from "../../support/faults/judged-cell.ts";
 import { repositoryDirectory } from "../../support/reference.ts";
 import { serverCommand } from "../../support/reference-etcd.ts";
@@ -138,12 +138,12 @@ function compare(stores, cells: readonly Cell[]): string[] {
       console.log(`  ${victims} had the fault from ${heldSeconds.join(" to ")} s`);
       for (const line of comparison.errorLines(own.result)) console.log(line);
     }
-    for (const name of comparison.VIOLATIONS) {
+    for (const name of VIOLATIONS) {
       if (own.figures[name] > 0) findings.push(`${cell}: ${name} ${own.figures[name]}`);
     }
     for (const { store, figures } of others) {
       const worse = comparison
-        .worseFigures(own.figures, figures)
+        .worseFigures(own.figures, figures, positive("hold"))
         .map((name) => `${name} ${own.figures[name]} > ${figures[name] ?? 0}`);
       if (worse.length > 0) findings.push(`${cell}, against ${store.name}: ${worse.join(", ")}`);
     }

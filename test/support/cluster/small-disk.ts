@@ -6,6 +6,7 @@ import {
   mkdirSync,
   openSync,
   rmSync,
+  statfsSync,
   statSync,
   truncateSync,
   writeFileSync,
@@ -101,6 +102,10 @@ function runs(...words: readonly string[]): boolean {
 
 function fill(filler: string): void {
   const file = openSync(filler, "a");
+  // Allocating is much faster than writing, but cannot take the last blocks.
+  const { bavail, bsize } = statfsSync(filler);
+  const mostBytes = bavail * bsize - pieceBytes;
+  if (mostBytes > 0) runs("fallocate", "-l", String(statSync(filler).size + mostBytes), filler);
   for (let bytes = pieceBytes; bytes >= 1; bytes = Math.floor(bytes / 4)) {
     while (writes(file, bytes));
   }

@@ -5,9 +5,12 @@ import { join } from "node:path";
 import { repositoryDirectory } from "../reference.ts";
 
 /** Go with the sources of etcd's client, as .ci/checkers installs it. */
-export const GO = "go-with-etcd";
+const GO = "go-with-etcd";
 const SOURCES = join(import.meta.dir, "judge");
 const REFERENCE = join(repositoryDirectory, ".reference");
+
+/** Any of these figures of a cell is a bug, whatever other stores do. */
+export const VIOLATIONS = ["staleReads", "wrongEvents", "earlyExpiries", "unhealthyMembers"];
 
 /** judge/report.go describes the fields. */
 export interface Report {

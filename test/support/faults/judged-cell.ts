@@ -1,7 +1,7 @@
 // One cell of the fault table: a new cluster with the default timeouts, the judge, and one fault that is held and ends.
 // Each cell runs in a process and a network of its own, so that cells can run side by side.
 
-import { cpSync } from "node:fs";
+import { cpSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { method } from "../../conformance/differential/grpc-client.ts";
 import { ClusterProcesses } from "../cluster/cluster-processes.ts";
@@ -54,26 +54,28 @@ async function runCell(plan: CellPlan): Promise<CellResult> {
   const [name, role] = partsOf(plan.cell);
   const { needs, needsShortLog } = FAULTS[name];
   await using stack = new AsyncDisposableStack();
-  const cluster = await ClusterProcesses.start({
+  const starting = ClusterProcesses.start({
     command: plan.command,
     size: 3,
     electionMs: 1000,
     flags: needsShortLog ? snapshotFlags(plan.kind) : [],
     ...(needs === undefined ? {} : { [needs[0]]: true }),
-  });
-  stack.use(cluster);
+  }).then((cluster) => stack.use(cluster));
+  const interrupt = () =>
+    starting.then(() => stack.disposeAsync()).finally(() => process.exit(130));
+  for (const signal of ["SIGINT", "SIGTERM"]) process.on(signal, interrupt);
+  const cluster = await starting;
   stack.defer(() => {
     if (plan.logs === undefined) return;
     for (const { name, logPath } of cluster.members)
       cpSync(logPath, join(plan.logs, `${name}.log`));
   });
-  const interrupt = () => stack.disposeAsync().finally(() => process.exit(130));
-  for (const signal of ["SIGINT", "SIGTERM"]) process.on(signal, interrupt);
 
   const endpoints = cluster.members.map(({ endpoint }) => endpoint);
   const finish = await startJudge(plan.judge, endpoints);
   const startMs = performance.now();
   const seconds = () => Math.round((performance.now() - startMs) / 100) / 10;
+  const cpuWaitPercent = watchCpuWait(cluster);
   await Bun.sleep(BEFORE_MS);
   const victims = await membersIn(cluster, role);
   const leader = await cluster.waitForLeader();
@@ -89,6 +91,7 @@ async function runCell(plan: CellPlan): Promise<CellResult> {
   await Bun.sleep(AFTER_MS);
 
   const { figures, calls, errors } = await finish();
+  figures.cpuWaitPercent = cpuWaitPercent();
   return {
     figures: { ...figures, ...failureFigures(calls, began, ended), unhealthyMembers },
     errors,
@@ -108,6 +111,18 @@ function failureFigures(calls: Report["calls"], began: number, ended: number) {
     figures.recoverySeconds = Math.max(figures.recoverySeconds, ...lateSeconds);
   }
   return figures;
+}
+
+/** Returns a function that tells for what share of the time since this call a member has waited for a free core. */
+function watchCpuWait({ members }: ClusterProcesses): () => number {
+  const waitedMs = (pid: number | null) =>
+    pid === null ? 0 : Number(readFileSync(`/proc/${pid}/schedstat`, "latin1").split(" ")[1]) / 1e6;
+  const startMs = performance.now();
+  const before = new Map(members.map(({ pid }) => [pid, waitedMs(pid)]));
+  return () => {
+    const longestMs = Math.max(...members.map(({ pid }) => waitedMs(pid) - (before.get(pid) ?? 0)));
+    return Math.round((100 * longestMs) / (performance.now() - startMs));
+  };
 }
 
 /** Returns the number of members that did not become healthy. */

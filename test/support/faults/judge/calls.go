@@ -68,10 +68,8 @@ func (j *judge) startCalls() {
 // every starts an action on a fixed schedule, so that a call that hangs does not hold up the next one.
 func (j *judge) every(interval time.Duration, action func()) {
 	j.calls.Go(func() {
-		for due := time.Now(); j.running.Err() == nil; due = due.Add(interval) {
-			j.locked(func() { j.raise("judgeDelaySeconds", time.Since(due)) })
+		for ticks := time.Tick(interval); j.running.Err() == nil; <-ticks {
 			j.calls.Go(action)
-			time.Sleep(time.Until(due.Add(interval)))
 		}
 	})
 }

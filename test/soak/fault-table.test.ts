@@ -1,0 +1,57 @@
+// A selection from the fault table. The bounds are generous: they separate a cluster that gets over a fault from one
+// that suffers for as long as the fault is held. `npm run bench:faults` compares the figures themselves.
+
+import { expect, test } from "bun:test";
+import { buildJudge, VIOLATIONS } from "../support/faults/judge.ts";
+import { judgeCell } from "../support/faults/judged-cell.ts";
+import { hasLongTests } from "../support/long-test.ts";
+import { serverCommand } from "../support/reference-etcd.ts";
+import { lacks } from "../support/requirements.ts";
+
+const HOLD_SECONDS = 30;
+const SECONDS_MAX = 22;
+const SHARED_STALL_SECONDS = 15;
+/** The client sends a third of its calls to each member. */
+const FEW_PERCENT = 10;
+
+const ALWAYS = {
+  ...Object.fromEntries(VIOLATIONS.map((name) => [name, 0])),
+  leaderWatchLagSeconds: SECONDS_MAX,
+  leaseOverdueSeconds: SECONDS_MAX,
+  recoverySeconds: SECONDS_MAX,
+};
+
+function pausesUpTo(seconds) {
+  return { putPauseSeconds: seconds, largePutPauseSeconds: seconds, readPauseSeconds: seconds };
+}
+
+const BOUNDS = {
+  "returns/follower": { putFailedPercent: FEW_PERCENT, largePutFailedPercent: FEW_PERCENT },
+  "cannot-dial/follower": pausesUpTo(SECONDS_MAX),
+  "shared-stall/leader": pausesUpTo(SHARED_STALL_SECONDS + SECONDS_MAX),
+  "wrong-mtu/leader": pausesUpTo(SECONDS_MAX),
+  "killed/leader": pausesUpTo(SECONDS_MAX),
+  "isolated/leader": pausesUpTo(SECONDS_MAX),
+  "hung-disk/leader": pausesUpTo(SECONDS_MAX),
+  "hung-disk/follower": pausesUpTo(SECONDS_MAX),
+};
+
+const canRun = hasLongTests && !lacks("linux", "root", "go-with-etcd", "ip", "strace");
+let building;
+
+for (const [cell, bounds] of Object.entries(BOUNDS)) {
+  test.concurrent.skipIf(!canRun)(`etcd's Go client gets over ${cell}`, async () => {
+    building ??= buildJudge();
+    const result = await judgeCell({
+      cell,
+      kind: "cairn",
+      command: serverCommand("cairn"),
+      judge: await building,
+      holdSeconds: HOLD_SECONDS,
+    });
+    const exceeded = Object.entries({ ...ALWAYS, ...bounds })
+      .filter(([name, max]) => result.figures[name] > max)
+      .map(([name, max]) => `${name} ${result.figures[name]} > ${max}`);
+    expect(exceeded, JSON.stringify(result, null, 2)).toEqual([]);
+  });
+}
