@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test";
-import { environmentForLimit } from "./start-environment.ts";
+import { environmentForCommitLimit, environmentForLimit } from "./start-environment.ts";
 
 test.each([
   [["--memory-limit=256M"], {}, "268435456"],
@@ -10,4 +10,15 @@ test.each([
   [["--memory-limit"], {}, undefined],
 ])("the garbage collector learns the memory limit from %j and %j", (args, environment, bytes) => {
   expect(environmentForLimit(args, environment).BUN_JSC_forceRAMSize).toBe(bytes);
+});
+
+test.each([
+  [0.5, 128],
+  [1, 128],
+  [6.4, 256],
+  [16, 1024],
+  [500, 1024],
+])("a commit limit of %p GiB leaves %p MiB for shapes", (limitGib, sizeMib) => {
+  const { BUN_JSC_structureHeapSizeInKB } = environmentForCommitLimit(limitGib * 2 ** 20);
+  expect(BUN_JSC_structureHeapSizeInKB).toBe(String(sizeMib * 1024));
 });

@@ -54,7 +54,23 @@ export const START_ENVIRONMENT: Readonly<Record<string, string>> = {
    * needed.
    */
   UV_THREADPOOL_SIZE: "32",
+  /** Bytes that are reserved for compiled code. The default is 1 GiB. */
+  BUN_JSC_jitMemoryReservationSize: "134217728",
 };
+
+const SHAPES_KIB_MIN = 128 * 1024;
+const SHAPES_KIB_MAX = 1024 * 1024;
+
+/**
+ * Returns the variable that shrinks the 4 GiB which the runtime reserves for the shapes of objects, to about a
+ * sixteenth of the commit limit. Use it only if the kernel charges for reservations: clients choose the field names in
+ * JSON, each new name takes a shape, and the runtime aborts instead of collecting garbage if that space runs out.
+ */
+export function environmentForCommitLimit(limitKib: number): Record<string, string> {
+  const powerOfTwo = 2 ** Math.floor(Math.log2(limitKib / 16));
+  const sizeKib = Math.min(Math.max(powerOfTwo, SHAPES_KIB_MIN), SHAPES_KIB_MAX);
+  return { BUN_JSC_structureHeapSizeInKB: String(sizeKib) };
+}
 
 const LIMIT_FLAG = /^--?memory-limit(?:=(.*))?$/;
 

@@ -14,7 +14,11 @@
  */
 import { readdirSync, readFileSync, readlinkSync } from "node:fs";
 import { PROGRAM_VARIABLE } from "../base/embedding.ts";
-import { environmentForLimit, START_ENVIRONMENT } from "../base/start-environment.ts";
+import {
+  environmentForCommitLimit,
+  environmentForLimit,
+  START_ENVIRONMENT,
+} from "../base/start-environment.ts";
 
 /** Replacement character that the runtime puts in place of bytes that are not UTF-8. */
 const REPLACEMENT = "\ufffd";
@@ -38,12 +42,29 @@ function hasStrayDescriptor(): boolean {
   }
 }
 
+/** Returns the machine's commit limit if the kernel enforces it, as on many database hosts, and otherwise null. */
+function strictCommitLimitKib(): number | null {
+  try {
+    if (readFileSync("/proc/sys/vm/overcommit_memory", "utf8") !== "2\n") return null;
+    return Number(/^CommitLimit: +(\d+)/m.exec(readFileSync("/proc/meminfo", "utf8"))![1]);
+  } catch {
+    return null;
+  }
+}
+
+/** A command other than a member restarts only to reserve less memory, and never if it would lose an input. */
+export function setUpToolRuntime(): void {
+  if (strictCommitLimitKib() !== null && !hasStrayDescriptor()) setUpRuntime();
+}
+
 /**
  * Restarts the process with the runtime settings in its environment. Process id and standard
  * streams stay; variables that are already set keep their values. Does not return when the restart works.
  */
 export function setUpRuntime(): void {
   const wanted = { ...START_ENVIRONMENT, ...environmentForLimit(process.argv, process.env) };
+  const commitLimitKib = strictCommitLimitKib();
+  if (commitLimitKib !== null) Object.assign(wanted, environmentForCommitLimit(commitLimitKib));
   // A restart closes all other descriptors, and the variable prevents a second one.
   if (process.env[PROGRAM_VARIABLE] !== undefined && hasStrayDescriptor()) {
     wanted.CAIRN_DESCRIPTORS_CLOSED = "1";

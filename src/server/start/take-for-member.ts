@@ -64,7 +64,7 @@ export function takeForMember(
     if (error.message.includes("JIT")) {
       throw new StartProblem(
         `cairn requires executable memory, which this process may not have: ${error.message}. ` +
-          "Set MemoryDenyWriteExecute=no in its systemd unit, or allow execmem in SELinux",
+          "Check MemoryDenyWriteExecute in its systemd unit, SELinux, and limits on virtual memory",
       );
     }
     const subject = error.path === databasePath ? "data directory" : "write-ahead log";
