@@ -54,12 +54,8 @@ const ENTITY_TAG = { ETag: { description: "Revision of the key, in quotes.", sch
 const RETRY_AFTER = {
   "Retry-After": { description: "Seconds to wait before a retry.", schema: { type: "integer" } },
 };
-/** The body is stored as it is, whatever its media type. */
-const VALUE_CONTENT = {
-  "application/octet-stream": {},
-  "text/plain": { schema: TEXT },
-  "application/json": { schema: {} },
-};
+/** The body is stored as it is, whatever its media type. If JSON were listed, generated clients would quote strings. */
+const VALUE_CONTENT = { "application/octet-stream": {}, "text/plain": { schema: TEXT } };
 
 /** Schemas that have a name, so that a generated client has a type for each of them. */
 const NAMES = new Map<z.core.$ZodType, string>([
