@@ -1,15 +1,15 @@
 /** `npm run build`: dist/cairn and what belongs beside it; with --all also the executables for the other platforms. */
-import { mkdirSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
+import { linkSync, mkdirSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { bundledPackages } from "./bundled.ts";
 import { compileExecutable } from "./executable.ts";
 import { writeMemberThread } from "./member-thread.ts";
 import { NOTICES, notices } from "./notices.ts";
-import { TARGETS } from "./targets.ts";
+import { isOwn, TARGETS } from "./targets.ts";
 
 const dist = join(import.meta.dir, "..", "dist");
 mkdirSync(dist, { recursive: true });
-compileExecutable(null);
+const own = compileExecutable(null);
 writeFileSync(join(dist, NOTICES), notices(bundledPackages()));
 await writeMemberThread(dist);
 // On Windows, only administrators can create links.
@@ -17,5 +17,11 @@ for (const name of process.platform === "win32" ? [] : ["etcd", "etcdctl", "etcd
   rmSync(join(dist, name), { force: true });
   symlinkSync("cairn", join(dist, name));
 }
-if (process.argv.includes("--all")) for (const target of TARGETS) compileExecutable(target);
+for (const target of TARGETS) {
+  if (target.os === "linux" && isOwn(target)) {
+    // The Dockerfile copies the executable under the name of its platform.
+    rmSync(join(dist, target.file), { force: true });
+    linkSync(own, join(dist, target.file));
+  } else if (process.argv.includes("--all")) compileExecutable(target);
+}
 console.error(`build: ${join("dist", "cairn")} is ready`);

@@ -125,7 +125,8 @@ const OPERATOR_PAGES: Pages = {
       "deploy/systemd/install.sh": { elsewhere: systemd },
       "export ETCDCTL_ENDPOINTS": { before: `rm -r certs${THREE_MEMBERS}` },
       "install -d -m 700": { elsewhere: systemd },
-      "docker load": { elsewhere: containers },
+      "npm run build:all": { elsewhere: "dockerfile.test.ts builds the image with buildah" },
+      "docker run": { elsewhere: containers },
       "echo JOIN_SECRET": { elsewhere: "compose.test.ts runs the members of the file" },
       // The first block has made an authority.
       "namespace=default": { with: { "./cairn cert init": "true" } },
