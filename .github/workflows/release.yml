@@ -36,8 +36,20 @@ jobs:
           name: release
           path: dist/release
           retention-days: 1
+      - name: Pack the npm packages
+        if: vars.PUBLISH_NPM == 'true'
+        run: |
+          npm pkg set repository.type=git "repository.url=git+$GITHUB_SERVER_URL/$GITHUB_REPOSITORY.git" publishConfig.access=public
+          mkdir dist/npm
+          npm pack --pack-destination dist/npm
+      - uses: actions/upload-artifact@v4
+        if: vars.PUBLISH_NPM == 'true'
+        with:
+          name: npm
+          path: dist/npm
+          retention-days: 1
 
-  # Only this job can sign and publish, and it runs none of the project's code or dependencies.
+  # Only the following jobs can sign and publish, and they run none of the project's code or dependencies.
   publish:
     needs: [test, build]
     runs-on: ubuntu-24.04
@@ -87,3 +99,31 @@ jobs:
         with:
           subject-checksums: release/SHA256SUMS
       - run: gh release create "$GITHUB_REF_NAME" release/* --verify-tag --generate-notes
+
+  publish-npm:
+    needs: publish
+    if: vars.PUBLISH_NPM == 'true'
+    runs-on: ubuntu-24.04
+    timeout-minutes: 30
+    permissions:
+      id-token: write
+    steps:
+      # Trusted publishing needs the npm of Node 24.
+      - uses: actions/setup-node@v5
+        with:
+          node-version: 24
+      - uses: actions/download-artifact@v5
+        with:
+          name: npm
+      # The main package comes last, because it depends on the others. A repeated job skips what it has published.
+      - name: Publish the npm packages
+        env:
+          NPM_TOKEN: ${{ secrets.NPM_TOKEN }}
+        run: |
+          registry=$(npm config get registry)
+          [ -z "$NPM_TOKEN" ] || echo "${registry#*:}:_authToken=\${NPM_TOKEN}" > ~/.npmrc
+          version=${GITHUB_REF_NAME#v}
+          for file in ./cairn-kv-[a-z]*.tgz "./cairn-kv-$version.tgz"; do
+            name=$(tar -xOf "$file" package/package.json | jq -r .name)
+            [ "$(npm view "$name@$version" version 2>/dev/null)" = "$version" ] || npm publish "$file" --provenance --ignore-scripts
+          done

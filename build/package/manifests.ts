@@ -1,5 +1,5 @@
 /** The package.json of each package that `npm pack` writes. */
-import { platformOf, type Target } from "../targets.ts";
+import { PACKAGE_TARGETS, platformOf, type Target } from "../targets.ts";
 
 /** The repository's own package.json. */
 export interface Manifest {
@@ -9,6 +9,9 @@ export interface Manifest {
   readonly files: readonly string[];
   readonly scripts: object;
   readonly devDependencies: object;
+  /** The release workflow sets these two if it publishes the packages. Provenance requires the repository. */
+  readonly publishConfig?: object;
+  readonly repository?: object;
 }
 
 function platformName(target: Target): string {
@@ -31,22 +34,27 @@ function packedFiles({ files }: Manifest): string[] {
 }
 
 /**
- * The manifest of the package `cairn-kv`, whose executables are packages of their own. It must not depend on them,
- * not even optionally: they are in no public registry, so anybody could publish other code under their names.
+ * The manifest of the package `cairn-kv`, whose executables are packages of their own. Unless they are published with
+ * it, it must not depend on them, not even optionally, because anybody could publish other code under their names.
  */
 export function mainManifest(manifest: Manifest): object {
+  const executables = PACKAGE_TARGETS.map((target) => [platformName(target), manifest.version]);
   return {
     ...archiveManifest(manifest),
+    ...(manifest.publishConfig && { optionalDependencies: Object.fromEntries(executables) }),
     files: [...packedFiles(manifest), "!lib/cairn", "!lib/cairn.exe", "!lib/member-thread-*"],
   };
 }
 
-export function platformManifest({ version, license }: Manifest, target: Target): object {
+export function platformManifest(manifest: Manifest, target: Target): object {
+  const { version, license, repository, publishConfig } = manifest;
   return {
     name: platformName(target),
     version,
     description: `The executable of cairn-kv for ${platformOf(target)}`,
     license,
+    repository,
+    publishConfig,
     os: [target.os],
     cpu: [target.cpu],
     ...(target.os === "linux" && { libc: [target.libc ?? "glibc"] }),

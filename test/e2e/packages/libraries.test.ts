@@ -25,6 +25,19 @@ test("no manifest makes a package manager download another package", () => {
   expect(fieldsOf(manifest)).toEqual(["devDependencies"]);
 });
 
+test("published packages name their repository, and the main one depends on the executables", () => {
+  const added = {
+    repository: { url: "git+https://example.com/a.git" },
+    publishConfig: { access: "public" },
+  };
+  const published = { ...manifest, ...added };
+  const platforms = PACKAGE_TARGETS.map((target) => platformManifest(published, target));
+  for (const each of [mainManifest(published), ...platforms]) expect(each).toMatchObject(added);
+  expect(mainManifest(published).optionalDependencies).toEqual(
+    Object.fromEntries(platforms.map(({ name, version }) => [name, version])),
+  );
+});
+
 test("each platform and C library has a package of its own", () => {
   const packages = PACKAGE_TARGETS.map((target) => platformManifest(manifest, target));
   expect(new Set(packages.map(({ name }) => name)).size).toBe(packages.length);
