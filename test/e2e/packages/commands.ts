@@ -1,9 +1,21 @@
 /** What the tests of the npm packages share: running commands, and packing this repository. */
-import { mkdirSync, readdirSync, writeFileSync } from "node:fs";
+import { mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { repositoryDirectory as root } from "../../support/reference.ts";
 
 const COMMAND_MS_MAX = 15 * 60_000;
+
+/** The folders with the programs of npm 12 and of the Node that it needs. */
+export const LATEST_NPM = ["npm/node_modules/.bin", "node/bin"].map((folder) =>
+  join(root, ".reference", "checkers", folder),
+);
+
+/** Returns the arguments of the README's `npm install` for a clone. */
+export function readmeArguments(clone: string): string[] {
+  const readme = readFileSync(join(root, "README.md"), "utf8");
+  const [, args] = /`npm install ([^`]*git\+[^`]*)`/.exec(readme)!;
+  return args!.split(" ").map((arg) => arg.replace("/path/to/cairn", clone));
+}
 
 /** Runs a command and returns its output. Throws if it fails. */
 export function run(cwd: string, cmd: readonly string[], env: Record<string, string> = {}): string {

@@ -18,7 +18,7 @@ import {
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { repositoryDirectory as root } from "../../support/reference.ts";
-import { checkTypes, filesOf, pack, run } from "./commands.ts";
+import { checkTypes, filesOf, pack, readmeArguments, run } from "./commands.ts";
 import { runHonoExample } from "./hono-example.ts";
 import { runWorkerExample } from "./worker-example.ts";
 
@@ -32,7 +32,7 @@ const bin = join(work, "bin");
 /** How the packages come to the user, as arguments of `npm install`. */
 const SOURCES: Readonly<Record<string, () => string[]>> = {
   packed: () => pack(join(work, "packed")),
-  git: () => [`git+file://${root}`],
+  git: () => readmeArguments(root),
   archive() {
     run(root, [process.execPath, "build/release/main.ts", "--local"]);
     return filesOf(join(root, "dist", "release"), ".tar.gz");

@@ -29,6 +29,10 @@ const MANAGERS: Record<string, Manager> = {
     optional: ["--save-optional"],
     frozen: ["ci", "--omit=dev"],
     exec: ["exec", "--no", "--"],
+    allowGit(project) {
+      writeFileSync(join(project, ".npmrc"), "allow-git=root\n");
+      return [];
+    },
   },
   pnpm: {
     program: ["pnpm@12.30.1", ".bin/pnpm"],
