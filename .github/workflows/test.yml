@@ -98,10 +98,11 @@ jobs:
         run: |
           repository=$(node -p 'url.pathToFileURL(".").href')
           mkdir "$RUNNER_TEMP/project" && cd "$RUNNER_TEMP/project"
-          npm init --yes && npm install "git+$repository"
+          npm init --yes && npm install --allow-git=root "git+$repository"
           node --input-type=module -e 'import { open } from "cairn-kv"; await (await open("./store")).put("a", "1")'
       - run: npm run build
-      - run: npm test
+      # The variable CI would otherwise select the long tests, which a new user does not run.
+      - run: CAIRN_SHARE=0.125 npm test
         if: runner.os == 'macOS'
       # Many tests need signals and other features of POSIX.
       - run: npm test -- src/raft

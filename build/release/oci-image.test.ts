@@ -3,6 +3,7 @@ import { lstatSync, mkdtempSync, readFileSync, rmSync, statSync } from "node:fs"
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { ETCD_VERSION } from "../../src/base/version.ts";
+import { lacks } from "../../test/support/requirements.ts";
 import { buildImage, writeImageArchive } from "./oci-image.ts";
 
 const work = mkdtempSync(join(tmpdir(), "cairn-image-test-"));
@@ -38,7 +39,7 @@ function archiveOf(architectures) {
   return { directory, read, top: read(pathOf(manifests[0])) };
 }
 
-describe.skipIf(process.platform !== "linux")("the image archive", () => {
+describe.skipIf(lacks("linux"))("the image archive", () => {
   // Docker before version 25 reads manifest.json, and the other engines read index.json.
   test("has two lists that name the same files", () => {
     const { directory, read, top } = archiveOf(["amd64"]);

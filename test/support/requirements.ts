@@ -4,7 +4,11 @@ import { existsSync } from "node:fs";
 import { hasProgram } from "./other-program.ts";
 
 /** Whether this is Linux with a complete /proc, which some sandboxes lack. */
-export const isLinux = process.platform === "linux" && existsSync("/proc/self/limits");
+export const isLinux =
+  process.platform === "linux" && ["/proc/meminfo", "/proc/self/limits"].every(existsSync);
+
+/** Where helpers look up processes on Linux. .ci/portable hides /proc, and provides neither a Mac's ps nor its lsof. */
+export const PROC = process.env.CAIRN_TEST_PROC ?? "/proc";
 
 function isMet(requirement: string): boolean {
   if (requirement === "linux") return isLinux;

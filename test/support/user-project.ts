@@ -15,6 +15,7 @@ import { createInterface } from "node:readline";
 import { writeLibrary } from "../../build/client/main.ts";
 import { hasProgram } from "./other-program.ts";
 import { repositoryDirectory } from "./reference.ts";
+import { PROC } from "./requirements.ts";
 
 /** The runtime for programs that work on both Node and Bun. */
 export const RUNTIME = hasProgram("node") ? "node" : process.execPath;
@@ -52,12 +53,12 @@ export function processesWith(argument) {
   }
   const hasArgument = (pid) => {
     try {
-      return readFileSync(`/proc/${pid}/cmdline`, "utf8").includes(`\0${argument}\0`);
+      return readFileSync(`${PROC}/${pid}/cmdline`, "utf8").includes(`\0${argument}\0`);
     } catch {
       return false; // The process has just exited.
     }
   };
-  return readdirSync("/proc").map(Number).filter(Boolean).filter(hasArgument);
+  return readdirSync(PROC).map(Number).filter(Boolean).filter(hasArgument);
 }
 
 /** Returns the process IDs of the members of a data directory, including those that are starting. */

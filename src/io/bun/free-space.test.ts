@@ -9,19 +9,21 @@ import {
   readdirSync,
   readFileSync,
   readlinkSync,
+  realpathSync,
   rmSync,
   symlinkSync,
   writeFileSync,
 } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { lacks } from "../../../test/support/requirements.ts";
 import { BunDisk } from "./bun-disk.ts";
 import { waitForFreedSpace } from "./free-space.ts";
 
-const directory = mkdtempSync(join(tmpdir(), "cairn-free-space-"));
+const directory = realpathSync(mkdtempSync(join(tmpdir(), "cairn-free-space-")));
 afterAll(() => rmSync(directory, { recursive: true }));
 const disk = new BunDisk();
-const onLinux = test.skipIf(process.platform !== "linux");
+const onLinux = test.skipIf(lacks("linux"));
 
 function create(name, sizeBytes = 2 << 20) {
   const path = join(directory, name);

@@ -16,6 +16,7 @@ import { BunDisk } from "../../../src/io/bun/index.ts";
 import { cairnCommand } from "../../support/cairn-command.ts";
 import { WAIT_MS } from "../../support/limits.ts";
 import { longTest } from "../../support/long-test.ts";
+import { lacks } from "../../support/requirements.ts";
 import { runProgram } from "../../support/run-program.ts";
 import {
   memberFlags,
@@ -264,7 +265,7 @@ test.each([
   ]);
 });
 
-test.skipIf(process.platform !== "linux")(
+test.skipIf(lacks("linux"))(
   "SIGHUP removes the files of a restore, and is ignored under nohup",
   async () => {
     const command = [...cairnCommand("util"), "restore", "--from=s3://bucket", "--data-dir=a"];

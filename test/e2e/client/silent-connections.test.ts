@@ -8,6 +8,7 @@ import { Client } from "../../../src/client/index.ts";
 import { BunClock } from "../../../src/io/bun/index.ts";
 import { CertificateDirectory, makeAuthority } from "../../support/certificates.ts";
 import { startFixture } from "../../support/grpc-fixture.ts";
+import { lacks } from "../../support/requirements.ts";
 import { until } from "../../support/until.ts";
 
 const ESTABLISHED = "01";
@@ -25,7 +26,7 @@ function watchedEnds(port: number): number {
     .filter(([, , , , , timer]) => timer?.startsWith(KEEPALIVE_TIMER)).length;
 }
 
-test.skipIf(process.platform !== "linux").each(["http", "https"])(
+test.skipIf(lacks("linux")).each(["http", "https"])(
   "both ends of a silent connection find out when the other one is gone (%s)",
   async (scheme) => {
     const directory = new CertificateDirectory();

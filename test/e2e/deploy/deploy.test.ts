@@ -12,6 +12,7 @@ import { hasSchemas, schemaError, schemasHint } from "../../conformance/kubernet
 import { concurrentLongTest } from "../../support/long-test.ts";
 import { complaints, describeWithProgram, testWithProgram } from "../../support/other-program.ts";
 import { freePort } from "../../support/reference-etcd.ts";
+import { lacks } from "../../support/requirements.ts";
 import { newDirectory, removeServerDirectories, start } from "../../support/server-process.ts";
 
 const root = join(import.meta.dir, "..", "..", "..");
@@ -103,6 +104,31 @@ test.each(Object.entries(WITHOUT_DISK))("the limits of %s fit each other", (_fil
   expect(container.livenessProbe?.httpGet.path ?? "/livez").toBe("/livez");
 });
 
+test("the service monitor selects one service of the StatefulSet, at its port for metrics", () => {
+  const [{ spec }] = manifestsOf("kubernetes/service-monitor.yaml");
+  const ports = manifestsOf("kubernetes/statefulset.yaml")
+    .filter(
+      ({ kind, metadata }) =>
+        kind === "Service" && Bun.deepMatch(spec.selector.matchLabels, metadata.labels),
+    )
+    .flatMap((service) => service.spec.ports.filter(({ name }) => name === spec.endpoints[0].port));
+  expect(ports).toHaveLength(1);
+  const [{ command }] = containersOf("kubernetes/statefulset.yaml");
+  expect(command).toContain(`--listen-metrics-urls=http://0.0.0.0:${ports[0].port}`);
+});
+
+test.skipIf(lacks("docker-compose"))("Compose accepts its file, but not without a secret", () => {
+  const command = [
+    "docker-compose",
+    "--file",
+    "deploy/container/compose.yaml",
+    "config",
+    "--quiet",
+  ];
+  expect(complaints(["env", "JOIN_SECRET=secret", ...command], root)).toBe("");
+  expect(complaints(command, root)).toContain("set JOIN_SECRET in .env");
+});
+
 test("every service of fly.toml names a process, as flyctl requires", () => {
   expect(FLY.services.map(({ processes }) => processes)).toEqual([Object.keys(FLY.processes)]);
 });
@@ -159,6 +185,7 @@ testWithProgram("shellcheck", "shellcheck", "shellcheck finds nothing in the scr
     "test/e2e/deploy/stand-ins.sh",
     ".ci/run",
     ".ci/bun-only",
+    ".ci/portable",
     ".ci/checkers",
     ".ci/delay-archive",
     ...engines,

@@ -1,6 +1,6 @@
 // deploy/systemd/install.sh writes what a member understands, and keeps what is there. test/soak/engines runs it under systemd.
 
-import { afterAll, expect, test } from "bun:test";
+import { afterAll, test as anyTest, expect } from "bun:test";
 import {
   chmodSync,
   cpSync,
@@ -19,8 +19,13 @@ import { readEnvironment } from "../../../src/cli/member/read-environment.ts";
 import { makeConfig } from "../../../src/member/settings/config.ts";
 import { ConfigProblem } from "../../../src/member/settings/config-problem.ts";
 import { noGivenFlags } from "../../../src/member/settings/given-flags.ts";
-import { longTest } from "../../support/long-test.ts";
+import { hasLongTests } from "../../support/long-test.ts";
 import { repositoryDirectory } from "../../support/reference.ts";
+import { lacks } from "../../support/requirements.ts";
+
+const isSkipped = lacks("linux");
+const test = anyTest.skipIf(isSkipped);
+const longTest = anyTest.skipIf(isSkipped || !hasLongTests);
 
 const work = mkdtempSync(join(tmpdir(), "cairn-install-"));
 afterAll(() => rmSync(work, { recursive: true, force: true }));

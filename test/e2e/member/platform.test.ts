@@ -5,11 +5,12 @@
 import { afterAll, expect, test } from "bun:test";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { cairnCommand } from "../../support/cairn-command.ts";
+import { cairnBinary, cairnCommand } from "../../support/cairn-command.ts";
 import { freePort } from "../../support/cluster/ports.ts";
 import { WAIT_MS } from "../../support/limits.ts";
 import { concurrentLongTest, hasLongTests } from "../../support/long-test.ts";
 import { MemberProcess } from "../../support/member-process.ts";
+import { lacks } from "../../support/requirements.ts";
 import { runProgram } from "../../support/run-program.ts";
 import { newDirectory, removeServerDirectories } from "../../support/server-process.ts";
 
@@ -23,10 +24,11 @@ const running = [];
 afterAll(() => Promise.all(running.splice(0).map((member) => member.kill())));
 afterAll(removeServerDirectories);
 
-async function startMember(dataDirectory, flags = [], environment = {}) {
+async function startMember(dataDirectory, flags = [], environment = {}, launcher = []) {
   const url = `http://127.0.0.1:${await freePort()}`;
   const member = new MemberProcess({
     command: [
+      ...launcher,
       ...commandOf("server"),
       dataDirectory === null ? "--in-memory" : `--data-dir=${dataDirectory}`,
       `--listen-client-urls=${url}`,
@@ -113,8 +115,8 @@ test.concurrent("a snapshot is saved, restored and served", async () => {
   expect(await restored.get("saved")).toBe("saved");
 });
 
-test.concurrent("doctor checks a member with the facts that this system provides", async () => {
-  const member = await startMember(newDirectory(), ["--compact-when-full"]);
+async function checkFacts(launcher) {
+  const member = await startMember(newDirectory(), ["--compact-when-full"], {}, launcher);
   await member.serves();
   const read = (path) => fetch(`${member.url}${path}`).then((response) => response.text());
   expect(JSON.parse(await read("/debug/vars")).file_descriptor_limit).not.toBe(0);
@@ -126,7 +128,19 @@ test.concurrent("doctor checks a member with the facts that this system provides
   // A slow machine may cause other findings.
   expect(stdout).toMatch(/^(All is well|RISK|NOTE)/m);
   expect(stdout).not.toMatch(/was not checked|file descriptors/);
-});
+}
+
+test.concurrent("doctor checks a member with the facts that this system provides", () =>
+  checkFacts([]));
+
+test.concurrent.skipIf(lacks("linux", "root", "unshare"))(
+  "doctor checks a member whose facts in /proc are empty",
+  () => {
+    const hide =
+      'for name in limits status cgroup mountinfo; do mount --bind /dev/null /proc/$$/$name; done; exec "$@"';
+    return checkFacts(["unshare", "--mount", "sh", "-ec", hide, "sh"]);
+  },
+);
 
 concurrentLongTest("the log is created in an empty directory that already exists", async () => {
   const flags = [`--wal-dir=${newDirectory()}`];
@@ -153,6 +167,28 @@ test.concurrent.skipIf(isWine || !hasLongTests)(
   },
 );
 
+// The limit on private mappings stands in for the commit limit, which belongs to the whole machine.
+test.concurrent.skipIf(lacks("linux", "root", "unshare") || cairnBinary() === null)(
+  "a member and a command that locks its files start under strict overcommit with 1 GiB",
+  async () => {
+    const [files, data] = [newDirectory(), newDirectory()];
+    const strict = `echo 2 >${files}/mode
+      sed 's/^CommitLimit.*/CommitLimit: 1048576 kB/' /proc/meminfo >${files}/meminfo
+      mount --bind ${files}/mode /proc/sys/vm/overcommit_memory
+      mount --bind ${files}/meminfo /proc/meminfo
+      ulimit -d 1048576
+      exec "$@"`;
+    const launcher = ["unshare", "--mount", "sh", "-ec", strict, "sh"];
+    const member = await startMember(data, [], {}, launcher);
+    await member.serves();
+    await member.put("key");
+    await member.kill();
+    const cmd = [...launcher, ...commandOf("util"), "defrag", `--data-dir=${data}`];
+    const ended = await runProgram({ cmd, environment: process.env, limitMs: WAIT_MS });
+    expect(ended).toMatchObject({ code: 0 });
+  },
+);
+
 const canPreload =
   process.platform === "linux" && EMULATED === undefined && Bun.which("cc") !== null;
 
@@ -166,6 +202,17 @@ function preloading(source) {
   expect(compiled.stderr.toString()).toBe("");
   return { LD_PRELOAD: join(directory, "shim.so") };
 }
+
+test.skipIf(!canPreload)("a member names executable memory if it may not have any", async () => {
+  // This is PR_SET_MDWE, which systemd uses. Kernels before 6.3 lack it, so the runtime is also told directly.
+  const environment = preloading(`
+    #include <sys/prctl.h>
+    __attribute__((constructor)) static void deny(void) { prctl(65, 1, 0, 0, 0); }`);
+  const member = await startMember(newDirectory(), [], { ...environment, BUN_JSC_useJIT: "0" });
+  await member.logs("requires executable memory", READY);
+  expect(member.log()).not.toContain("file system that supports locks");
+  expect(await member.exited).toBe(1);
+});
 
 test.skipIf(!canPreload)("without the C library, only a member in memory starts", async () => {
   const environment = preloading(`

@@ -10,6 +10,7 @@ import { TEST_MS, WAIT_MS } from "../../support/limits.ts";
 import { MemberProcess } from "../../support/member-process.ts";
 import { repositoryDirectory } from "../../support/reference.ts";
 import { freePort, type Member, memberFlags, startMember } from "../../support/reference-etcd.ts";
+import { lacks } from "../../support/requirements.ts";
 import { until } from "../../support/until.ts";
 
 const path = process.env.PATH ?? "";
@@ -112,7 +113,7 @@ describe.skipIf(!cairnExists())("the server process", () => {
     TEST_MS,
   );
 
-  test.skipIf(process.platform !== "linux")(
+  test.skipIf(lacks("linux"))(
     "sets up its runtime, unless it is told how; its id stays",
     async () => {
       const variable = "MIMALLOC_PURGE_DELAY";

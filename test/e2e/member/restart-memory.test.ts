@@ -9,6 +9,7 @@ import { ClusterProcesses } from "../../support/cluster/cluster-processes.ts";
 import { TEST_MS } from "../../support/limits.ts";
 import { describeLong } from "../../support/long-test.ts";
 import { serverCommand } from "../../support/reference-etcd.ts";
+import { lacks } from "../../support/requirements.ts";
 
 const LIMIT_KIB = 256 * 1024;
 const limit = `--memory-limit=${LIMIT_KIB * 1024}`;
@@ -39,7 +40,7 @@ const residentKib = (member, field) =>
   Number(readFileSync(`/proc/${member.pid}/status`, "utf8").match(`${field}:\\s+(\\d+)`)![1]);
 
 describeLong("a nearly full member", () => {
-  const onLinux = test.skipIf(process.platform !== "linux");
+  const onLinux = test.skipIf(lacks("linux"));
 
   onLinux(
     "does not keep its previous state after a repair",

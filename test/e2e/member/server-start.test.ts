@@ -5,6 +5,7 @@ import { afterAll, describe, expect, test } from "bun:test";
 import { WAIT_MS } from "../../support/limits.ts";
 import { describeWithReference } from "../../support/reference.ts";
 import { serverCommand } from "../../support/reference-etcd.ts";
+import { lacks } from "../../support/requirements.ts";
 import type { Ended } from "../../support/run-program.ts";
 import {
   memberFlags,
@@ -167,7 +168,7 @@ describe("answers without a member", () => {
     }
   });
 
-  test.skipIf(process.platform !== "linux")("few file descriptors are fatal", async () => {
+  test.skipIf(lacks("linux"))("few file descriptors are fatal", async () => {
     const flags = await memberFlags();
     const command = [...serverCommand("cairn"), ...flags].join(" ");
     const child = Bun.spawnSync({

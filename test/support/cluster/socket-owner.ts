@@ -3,6 +3,7 @@
 
 import { spawnSync } from "node:child_process";
 import { readdirSync, readFileSync, readlinkSync } from "node:fs";
+import { PROC } from "../requirements.ts";
 
 const loopbackHex = "0100007F";
 const establishedHex = "01";
@@ -34,12 +35,12 @@ function inodeOf(port: number, toPort: number): string | null {
     (each) => `${loopbackHex}:${each.toString(16).toUpperCase().padStart(4, "0")}`,
   );
   const row = new RegExp(`: ${from} ${to} ${establishedHex} .*`);
-  const found = row.exec(readFileSync("/proc/net/tcp", "utf8"));
+  const found = row.exec(readFileSync(`${PROC}/net/tcp`, "utf8"));
   return found?.[0].trim().split(/\s+/)[9] ?? null;
 }
 
 function holds(pid: number, wanted: string): boolean {
-  const directory = `/proc/${pid}/fd`;
+  const directory = `${PROC}/${pid}/fd`;
   let names: string[];
   try {
     names = readdirSync(directory);
