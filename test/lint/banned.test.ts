@@ -17,7 +17,7 @@ const impure: readonly RegExp[] = [
   /(?<![.\w])(?:set|clear)(?:Timeout|Interval|Immediate)\b/,
   /(?<![.\w])queueMicrotask\b/,
   /(?<![.\w])process\b(?!\s*[:(])/,
-  /(?<![.\w])Bun\b/,
+  /(?<![.\w])Bun\b(?!\.hash\b)/, // Its hash functions depend only on their arguments.
   /(?<![.\w])console\b/,
   /(?<![.\w])globalThis\b/,
 ];

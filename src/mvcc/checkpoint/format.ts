@@ -6,7 +6,6 @@
  * end mark (a block of length 0). All numbers are little-endian.
  */
 import { crc32c } from "../../base/crc32c.ts";
-import { xxHash32 } from "../../base/xxhash32.ts";
 
 const MAGIC = "CAIRNIX5";
 const DELTA_MAGIC = "CAIRNID4";
@@ -82,7 +81,8 @@ export function blockSum(
   start: number,
   end: number,
 ): number {
-  return xxHash32(bytes, xxHash32(header, 0, 0, 8), start, end);
+  const { xxHash32 } = Bun.hash;
+  return xxHash32(bytes.subarray(start, end), xxHash32(header.subarray(0, 8)));
 }
 
 /** Encodes the end of a segment: a block without bytes, with the number of all entries. */
