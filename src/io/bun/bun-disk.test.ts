@@ -4,6 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { DiskError } from "../disk.ts";
 import { BunDisk } from "./bun-disk.ts";
+import { libc } from "./libc.ts";
 import { platformFiles } from "./platform/own-platform.ts";
 
 const directory = mkdtempSync(join(tmpdir(), "cairn-disk-"));
@@ -21,6 +22,24 @@ test("BunDisk writes at a position, reads back, syncs, preallocates and truncate
   expect(await new Promise((resolve) => file.sync(resolve))).toBeNull();
   file.truncate(3);
   expect(file.readAt(back, 0, 6, 0)).toBe(3);
+  file.close();
+});
+
+test.skipIf(libc() === null)("only a failed sync drops the cached pages of a file", async () => {
+  using drop = spyOn(libc(), "dropCachedPages");
+  const file = new BunDisk().open(join(directory, "unsynced"), { create: true });
+  file.syncNow();
+  expect(await new Promise((resolve) => file.sync(resolve))).toBeNull();
+  expect(drop).not.toHaveBeenCalled();
+  const cause = Object.assign(new Error("no space left on device"), { code: "ENOSPC" });
+  using _sync = spyOn(platformFiles, "sync").mockImplementation((_, done) => done(cause));
+  using _syncNow = spyOn(platformFiles, "syncNow").mockImplementation(() => {
+    throw cause;
+  });
+  // The callback may end the process.
+  expect(await new Promise((resolve) => file.sync(() => resolve(drop.mock.calls.length)))).toBe(1);
+  expect(() => file.syncNow()).toThrow(DiskError);
+  expect(drop).toHaveBeenCalledTimes(2);
   file.close();
 });
 

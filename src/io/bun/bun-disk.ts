@@ -312,14 +312,28 @@ class BunDiskFile implements DiskFile {
     }
     if (!this.#beginInBackground("sync", done)) return;
     platformFiles.sync(this.#number, (cause) => {
+      const error = cause ? this.#syncFailed(cause) : null;
       this.#endInBackground();
-      done(cause ? wrap("sync", this.path, cause) : null);
+      done(error);
     });
   }
 
   syncNow(): void {
     if (this.#withoutSync) return;
-    attempt("sync", this.path, () => platformFiles.syncNow(this.#descriptor));
+    try {
+      platformFiles.syncNow(this.#descriptor);
+    } catch (cause) {
+      throw this.#isClosed ? wrap("sync", this.path, cause) : this.#syncFailed(cause);
+    }
+  }
+
+  /**
+   * Linux keeps the pages that it could not write, and marks them as clean. The next start would read them, and ext4
+   * can lose them even if they are written and synced again. So they are dropped before the process can end.
+   */
+  #syncFailed(cause: unknown): DiskError {
+    libc()?.dropCachedPages(this.#number);
+    return wrap("sync", this.path, cause);
   }
 
   sizeBytes(): number {

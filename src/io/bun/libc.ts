@@ -4,6 +4,8 @@ import { dlopen, type Library, type Pointer } from "bun:ffi";
 export interface Libc {
   /** Allocates [offset, offset + lengthBytes). Returns 0 or the number of the system's error. */
   fallocate(descriptor: number, offset: number, lengthBytes: number): number;
+  /** Removes a file's clean pages from the kernel's cache. */
+  dropCachedPages(descriptor: number): void;
   /** Exchanges two names in one step. Returns false if the system or the file system cannot. */
   exchange(one: string, other: string): boolean;
   /** Returns true only if the file is not open anywhere else, in this process or another. */
@@ -21,6 +23,7 @@ export interface Libc {
 
 const SYMBOLS = {
   posix_fallocate: { args: ["i32", "i64", "i64"], returns: "i32" },
+  posix_fadvise: { args: ["i32", "i64", "i64", "i32"], returns: "i32" },
   fcntl: { args: ["i32", "i32", "i64"], returns: "i32" },
   socket: { args: ["i32", "i32", "i32"], returns: "i32" },
   sendto: { args: ["i32", "ptr", "u64", "i32", "ptr", "u32"], returns: "i64" },
@@ -37,6 +40,8 @@ const NAMES = ["libc.so.6", "libc.musl-x86_64.so.1", "libc.musl-aarch64.so.1"];
 const RENAMEAT2: Readonly<Record<string, number>> = { x64: 316, arm64: 276 };
 const FROM_WORKING_DIRECTORY = -100;
 const RENAME_EXCHANGE = 2;
+
+const POSIX_FADV_DONTNEED = 4;
 
 const F_SETSIG = 10;
 const F_SETLEASE = 1024;
@@ -66,6 +71,8 @@ function load(): Libc | null {
       return {
         fallocate: (descriptor, offset, lengthBytes) =>
           library.symbols.posix_fallocate(descriptor, offset, lengthBytes),
+        dropCachedPages: (descriptor) =>
+          void library.symbols.posix_fadvise(descriptor, 0, 0, POSIX_FADV_DONTNEED),
         exchange: (one, other) => exchange(library, one, other),
         isOnlyDescriptor: (descriptor) => isOnlyDescriptor(library, descriptor),
         sendDatagram: (socketPath, data) => sendDatagram(library, socketPath, data),
