@@ -94,6 +94,7 @@ export class WriteTransaction implements WriterStore {
    * plans its own.
    */
   root(): BucketWriter {
+    if (this.#state === "ended") this.#host.file.refuseAfterFailure();
     assert(this.#state !== "ended", "the write transaction has not ended");
     return this.#root;
   }

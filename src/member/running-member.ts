@@ -391,6 +391,8 @@ export class RunningMember {
     await this.#closed.promise;
     this.onStopped();
     await Promise.all([...peer.map((listener) => listener.stop(0)), tracing?.stop()]);
+    // The calls that ended with their connections have added lines.
+    member.flushAuditLog();
     log.info("closed etcd server", fields);
     if (typeof loss === "string") this.#host.fail(new UnarchivedWrites(loss));
   }

@@ -3,6 +3,7 @@ import { byteSizeText } from "../base/byte-size.ts";
 import { endsWithClients, isOpened } from "../base/embedding.ts";
 import { memberPaths } from "../base/member-paths.ts";
 import type { RootLogger } from "../io/bun/log/index.ts";
+import { type DiskError, isNoSpace } from "../io/index.ts";
 import {
   Member,
   type MemberEdge,
@@ -65,7 +66,11 @@ export async function prepareStart(
   const awaitsWatchers = host.isRestart === true || !endsWithClients(host.embedding);
   const guarded = {
     ...plain,
-    onDiskFailure: host.fail,
+    onDiskFailure: (error: DiskError): void => {
+      host.fail(error);
+      // The process survives a lack of space, but the code that is on the stack must not continue.
+      if (isNoSpace(error)) throw error;
+    },
     embedding: host.embedding,
     awaitsWatchers,
     pendingHistoryMs: host.pendingHistoryMs,

@@ -5,7 +5,7 @@
 import { memberPaths } from "../base/member-paths.ts";
 import { takeOnce } from "../base/once.ts";
 import { type Corruption, isCorruption } from "../database/index.ts";
-import { type DiskError, isNoSpace, type ProcessMemory, pause } from "../io/index.ts";
+import { type Clock, type DiskError, isNoSpace, type ProcessMemory, pause } from "../io/index.ts";
 import type { MemberOptions } from "../server/index.ts";
 import { parseInitialCluster } from "../state/cluster/index.ts";
 import { FencedDisk } from "./data/fenced-disk.ts";
@@ -28,10 +28,13 @@ import {
 import type { Config } from "./settings/flag-table.ts";
 import { EARLY_OPENING_MS, openMember, prepareStart, type Start, serve } from "./start-member.ts";
 
-/** One pass of the loop. */
+/** One pass of the loop, with everything that it has opened. Only `release` closes what outlives its member. */
 interface Pass {
   /** Null until the settings have been checked. */
   files: FencedDisk | null;
+  audit: MemberOptions["audit"];
+  /** Set once an abandoned member has been released. Its remaining timers then never fire. */
+  isSilenced: boolean;
   /** Null until the member has been opened. */
   running: RunningMember | null;
   /** The first refusal of disk space, which ends the pass. */
@@ -97,7 +100,13 @@ export class Supervisor {
 
   /** Runs one member. If it is refused disk space at any point, this waits until another one may start. */
   async #runPass(config: Config, previous: Ending["kind"] | null): Promise<Ending["kind"]> {
-    const pass: Pass = { files: null, running: null, refusal: null };
+    const pass: Pass = {
+      files: null,
+      audit: null,
+      isSilenced: false,
+      running: null,
+      refusal: null,
+    };
     // A member in memory would lose its data with the restart.
     const isSurvivable = (error: unknown): error is DiskError =>
       isNoSpace(error) && !config["in-memory"];
@@ -114,6 +123,8 @@ export class Supervisor {
     } catch (error) {
       if (isSurvivable(error)) this.#abandon(pass, error);
       if (pass.refusal === null) throw error;
+    } finally {
+      if (pass.refusal === null) await release(pass);
     }
     // A program is told at once that its member cannot start.
     if (this.#host.embedding !== undefined && !this.#hasServed) throw pass.refusal;
@@ -146,11 +157,8 @@ export class Supervisor {
     queueMicrotask(() => pass.running?.abandon(cause));
   }
 
-  async #awaitSpace(
-    config: Config,
-    { files, running, refusal }: Pass,
-    signal: AbortSignal,
-  ): Promise<void> {
+  async #awaitSpace(config: Config, pass: Pass, signal: AbortSignal): Promise<void> {
+    const { running, refusal } = pass;
     const cause = refusal!;
     if (running?.isRetired === false) {
       this.#hasPeers = running.member.state.membership.count() > 1;
@@ -160,7 +168,7 @@ export class Supervisor {
     }
     const locks = this.#locks;
     locks.hold();
-    await files?.closeFiles();
+    await release(pass);
     const paths = memberPaths(config["data-dir"], config["wal-dir"]);
     locks.relockDatabase(locks.guard(this.#platform.disk, paths), paths);
     const request = { config, cause, hasPeers: this.#hasPeers };
@@ -185,7 +193,8 @@ export class Supervisor {
     const plain = environment.options;
     const paths = memberPaths(plain.dataDirectory, plain.walDirectory);
     pass.files = new FencedDisk(locks.guard(plain.disk, paths));
-    const fenced = { ...plain, disk: pass.files.disk };
+    pass.audit = plain.audit;
+    const fenced = { ...plain, disk: pass.files.disk, clock: clockOf(pass, plain.clock) };
     const start = await prepareStart({ ...environment, options: fenced }, host, this.#recovery);
     const { options, peers, managed } = start;
     this.#memory = options.memory;
@@ -316,6 +325,28 @@ export class Supervisor {
   #isStopRequested(): boolean {
     return this.#latest?.isStopRequested === true;
   }
+}
+
+/** Closes the audit log of a pass that has ended, and the files of a member that could not close them itself. */
+async function release(pass: Pass): Promise<void> {
+  if (pass.refusal !== null) {
+    pass.isSilenced = true;
+    await pass.files?.closeFiles();
+  }
+  pass.running?.flushAuditLog();
+  pass.audit?.close?.();
+}
+
+function clockOf(pass: Pass, clock: Clock): Clock {
+  const guarded = (fire: () => void) => (): void => {
+    if (!pass.isSilenced) fire();
+  };
+  return {
+    monotonicMs: () => clock.monotonicMs(),
+    wallMs: () => clock.wallMs(),
+    setTimer: (delayMs, fire) => clock.setTimer(delayMs, guarded(fire)),
+    soon: (fire) => clock.soon(guarded(fire)),
+  };
 }
 
 /** Carries out the plan for a member that could not be opened. Throws the error if there is no way out. */

@@ -81,12 +81,14 @@ export interface Surroundings extends Pick<Environment, "objectsPerMerge" | "has
 /** Like the real transport, it sends nothing after it was stopped, and rejects the messages of other clusters. */
 class ClusterTransport extends SimTransport {
   clusterId = 0n;
+  sentCount = 0;
 
   override arrive(from: ClusterTransport, messages: readonly Message[]): void {
     if (from.clusterId === this.clusterId) super.arrive(from, messages);
   }
 
   override send(messages: readonly Message[]): void {
+    this.sentCount += messages.length;
     if (this.isUp) super.send(messages);
   }
 }
@@ -139,6 +141,8 @@ export abstract class SupervisedMember {
   #peerPort: { listener: SimListener; respond: ListenerHooks["respondToSurvey"] } | null = null;
   #transport: ClusterTransport | null = null;
   #running: RunningMember | null = null;
+  /** The member's progress at the moment when its disk refused space. */
+  #progressAtRefusal: string | undefined;
 
   /** Starts a process with a copy of `disk`, unless the member continues the process of a `predecessor`. */
   constructor(stage: Stage, name: string, disk: Disk | null, predecessor?: SupervisedMember) {
@@ -304,9 +308,21 @@ export abstract class SupervisedMember {
     this.note(`restarts: ${ending}`);
     this.stage.count(`restarted: ${ending}`);
     if (ending !== "take-over") this.#checkLock();
+    const [before, now] = [this.#progressAtRefusal, this.#progress()];
+    if (before !== undefined && before !== now)
+      this.stage.report(
+        "ran-on",
+        `${this.name} was refused space at ${before}, but reached ${now}`,
+      );
     this.endMs = this.stage.nowMs;
     this.closed("restarted", ending);
     this.successor = this.createSuccessor();
+  }
+
+  #progress(): string | undefined {
+    if (this.member === null) return undefined;
+    const applied = this.member.state.stateMachine.appliedIndex();
+    return `${applied} applied entries and ${this.#transport.sentCount} sent messages`;
   }
 
   /** No other process may get the database between two members. */
@@ -397,6 +413,8 @@ export abstract class SupervisedMember {
       warn: note,
       error: (message, fields) => {
         note(message, fields);
+        if (message.startsWith("the disk is full; the member will resume"))
+          this.latest.#progressAtRefusal = this.latest.#progress();
         if (message === "found corruption in the database file") this.latest.foundCorruption();
       },
       named: () => logger,

@@ -49,6 +49,7 @@ export function auditOf(
   }
   return {
     write: (lines) => file.write(lines),
+    close: () => file.close(),
     prefix: config["audit-log-prefix"],
     users: config["audit-log-users"],
     methods,

@@ -36,6 +36,8 @@ import { RestoreAudit } from "./restore-audit.ts";
 import { type ObservedMethod, WriteObserver } from "./write-observer.ts";
 
 export interface AuditOptions extends Pick<AuditWriterParts, "write"> {
+  /** Called by the owner of the options, because a start may fail before it has built a member. */
+  readonly close?: () => void;
   /** Audits only calls that touch a key with this prefix, and calls without keys; "" for all. */
   readonly prefix: string;
   /** Audits only these users and methods; empty for all. */

@@ -74,7 +74,7 @@ class Instance extends SupervisedMember {
         "max-txn-ops": 5000,
         ...setup.flags,
       },
-      options: { walSegmentBytes: undefined },
+      options: Object.assign(setup.options ?? {}, { walSegmentBytes: undefined }),
       network,
       bucket: this.cluster.bucket,
       remoteCluster: () => undefined,

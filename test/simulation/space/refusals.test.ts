@@ -1,5 +1,6 @@
 /** The disks refuse space from the nth call on, for every n, and later relent. */
 import { expect, test } from "bun:test";
+import { utf8, utf8Text } from "../../../src/base/bytes.ts";
 import { testSeed, testShare } from "../../../src/io/testing/test-seed.ts";
 import { SETUPS, simulate } from "./cluster.ts";
 
@@ -70,6 +71,78 @@ test.each(tried)(
   },
   300_000,
 );
+
+test("no entry is applied after a commit was refused between two entries of one turn", () => {
+  simulate({ size: 1, flags: { "backend-batch-interval": 3_600_000 } }, async (cluster) => {
+    await cluster.ready();
+    await cluster.put("first", 10);
+    const value = new Uint8Array(3000);
+    const success = Array.from({ length: 100 }, (_, i) => ({
+      request_put: { key: utf8(`${i}`), value },
+    }));
+    expect((await cluster.send("txn", { success })).error).toBeNull();
+    for (let i = 0; i < 3; i++) await cluster.put(`key${i}`, 10);
+    cluster.cutPower();
+    // The next start replays those entries together, and the transaction holds a commit back until it is applied.
+    cluster.setup.flags = { "backend-batch-limit": 1 };
+    cluster.start();
+    const [{ disk }] = cluster.instances;
+    const isReplaying = () => cluster.instances[0].member?.state.store.revision() > 1;
+    disk.refuse = (operation, path) =>
+      operation === "write" && path.endsWith("/db") && isReplaying() ? "ENOSPC" : null;
+    await cluster.until("three restarts", () => cluster.restarts >= 3);
+    disk.refuse = () => null;
+    await cluster.ready();
+    await cluster.check();
+  });
+});
+
+test("the timers of a member that was refused space never fire beside its successor", () => {
+  simulate({ size: 1 }, async (cluster) => {
+    await cluster.ready();
+    const { member, disk } = cluster.leader;
+    let hasFired = false;
+    member.options.clock.setTimer(20_000, () => (hasFired = true));
+    disk.refuse = (operation) => (operation === "write" ? "ENOSPC" : null);
+    await cluster.put("refused", 10);
+    disk.refuse = () => null;
+    await cluster.stage.sleep(30_000);
+    expect([cluster.restarts, hasFired]).toEqual([1, false]);
+  });
+});
+
+test("the audit log is closed while a member waits for space, after a failed start, and at a stop", () => {
+  const open = new Set();
+  let written = "";
+  const options = {
+    // Each start reads this once.
+    get audit() {
+      const log = { prefix: "", users: [], methods: [], close: () => open.delete(log) };
+      log.write = (lines) => {
+        if (open.has(log)) written += utf8Text(lines);
+      };
+      open.add(log);
+      return log;
+    },
+  };
+  simulate({ size: 1, options }, async (cluster) => {
+    await cluster.ready();
+    expect(open.size).toBe(1);
+    const [{ disk }] = cluster.instances;
+    // Only the log's files are refused, so each trial of the disk succeeds, and each start fails.
+    disk.refuse = (operation, path) =>
+      operation === "write" && path.endsWith(".wal") ? "ENOSPC" : null;
+    await cluster.put("refused", 10);
+    await cluster.until("a closed log", () => open.size === 0);
+    expect(written).toContain("refused");
+    await cluster.until("three restarts", () => cluster.restarts >= 3);
+    disk.refuse = () => null;
+    await cluster.ready();
+    expect(open.size).toBe(1);
+    await cluster.stop();
+    expect(open.size).toBe(0);
+  });
+});
 
 test("a member can be stopped while it waits for space, and when its stop is refused space", () => {
   simulate({ size: 1 }, async (cluster) => {

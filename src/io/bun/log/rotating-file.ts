@@ -35,6 +35,7 @@ export class RotatingFile {
   readonly #rotation: LogRotation;
   readonly #wallMs: () => number;
   #descriptor: number;
+  #isClosed = false;
   #sizeBytes: number;
   /** Resolves when the backups are tidied. Later requests wait for it. */
   #tidying: Promise<void> | null = null;
@@ -51,6 +52,8 @@ export class RotatingFile {
 
   /** Writes whole lines. Either all of them are written, or it throws. */
   write(lines: string | Uint8Array): void {
+    // The system may have given the descriptor's number to another file.
+    if (this.#isClosed) throw new Error(`${this.#path} is closed`);
     const bytes = typeof lines === "string" ? Buffer.from(lines) : lines;
     if (this.#sizeBytes > 0 && this.#sizeBytes + bytes.length > this.#rotation.sizeBytesMax) {
       this.#rotate();
@@ -64,6 +67,13 @@ export class RotatingFile {
       this.#takeBack(at);
       throw error;
     }
+  }
+
+  close(): void {
+    if (this.#isClosed) return;
+    this.#isClosed = true;
+    // Closing a removed file frees its blocks, which can take long. The descriptor is released even after an error.
+    fs.close(this.#descriptor, () => {});
   }
 
   /** Removes the end of the file, because a part of a line would spoil the next one. */
