@@ -219,7 +219,7 @@ test("a failed commit does not count, and ends its transaction", () => {
   file.failSync = true;
   file.completeSync();
   expect(tree.transactionId()).toBe(1);
-  expect(() => write.root()).toThrow("has not ended");
+  expect(() => write.root()).toThrow("made to fail");
 });
 
 test.each([0, 1])(
