@@ -15,6 +15,7 @@ const fixed: readonly FaultName[] = [
   "killed/leader",
   "isolated/leader",
   "paused/leader",
+  "returns/follower",
   "rolling restart",
 ];
 

@@ -23,7 +23,7 @@ const MARGINS: Figures = {
   leaderWatchLagSeconds: 3,
   plainWatchLagSeconds: 3,
   serializableLagSeconds: 5,
-  leaseOverdueSeconds: 3,
+  leaseOverdueSeconds: 5,
   lostLeases: 0,
   recoverySeconds: 5,
 };

@@ -44,7 +44,7 @@ async function holdCell(context: FaultContext, cell: Cell): Promise<void> {
   const [name, role] = partsOf(cell);
   const victims =
     role === "follower" ? [await someFollower(context)] : await membersIn(cluster, role);
-  await using fault = await hold(cluster, name, victims);
+  await using fault = await hold(cluster, name, victims, { hasOwnLoad: true });
   if (DEAD_DISKS.includes(cell)) await expectSuccessor(context, victims[0]!);
   await lapse(context, 3);
   await fault.end();
@@ -109,7 +109,7 @@ async function killedWhileReceiving(context: FaultContext): Promise<void> {
 async function fallBehind(context: FaultContext): Promise<ClusterMember> {
   const victim = await someFollower(context);
   await victim.kill();
-  await leaveBehind(context.cluster, victim);
+  await leaveBehind(context.cluster, victim, { hasOwnLoad: true });
   return victim;
 }
 

@@ -25,6 +25,8 @@ export interface Settings {
   readonly strength?: number;
   /** The members whose links with the victim are affected. The default is all others. */
   readonly peers?: readonly ClusterMember[];
+  /** Set if the caller writes and checks every revision. A fault then waits for those writes instead of making any. */
+  readonly hasOwnLoad?: boolean;
 }
 
 /** Ends a fault. It does not wait for the cluster to recover. */
@@ -101,24 +103,34 @@ function revive(cluster: ClusterProcesses, member: ClusterMember): void {
   if (!member.isRunning) cluster.restart(member);
 }
 
-/** Stops a member, and writes until it has missed more log than the others keep. */
+/** Stops a member, and returns when it has missed more log than the others keep. */
 export async function leaveBehind(
   cluster: ClusterProcesses,
   member: ClusterMember,
-  bytes = 0,
+  { hasOwnLoad }: Settings = {},
 ): Promise<void> {
   await member.terminate();
-  const value = "v".repeat(bytes / ENTRIES_BEHIND);
-  const writeAll = async (value: string, prefix: string) => {
-    for (let first = 0; first < ENTRIES_BEHIND; first += WRITES_AT_ONCE) {
-      const keys = Array.from({ length: WRITES_AT_ONCE }, (_, at) => `${prefix}/${first + at}`);
-      await Promise.all(keys.map((key) => cluster.ask(method("KV", "Put"), { key, value })));
-    }
-  };
-  await writeAll(value, "/missed");
+  await (hasOwnLoad ? awaitEntries(cluster) : writeEntries(cluster, "/missed", CATCH_UP_BYTES));
   // A leader keeps its log for a member that has responded lately.
   await Bun.sleep(LOG_KEPT_ELECTION_TIMEOUTS * cluster.options.electionMs);
-  await writeAll("", "/missed-later");
+  await (hasOwnLoad ? awaitEntries(cluster) : writeEntries(cluster, "/missed-later", 0));
+}
+
+async function writeEntries(cluster: ClusterProcesses, prefix: string, bytes: number) {
+  const value = "v".repeat(bytes / ENTRIES_BEHIND);
+  for (let first = 0; first < ENTRIES_BEHIND; first += WRITES_AT_ONCE) {
+    const keys = Array.from({ length: WRITES_AT_ONCE }, (_, at) => `${prefix}/${first + at}`);
+    await Promise.all(keys.map((key) => cluster.ask(method("KV", "Put"), { key, value })));
+  }
+}
+
+async function awaitEntries(cluster: ClusterProcesses) {
+  let first: number | undefined;
+  await cluster.wait("progress without a member", async () => {
+    const status = await (await cluster.waitForLeader()).status();
+    first ??= status?.appliedIndex;
+    return status !== null && status.appliedIndex > first + ENTRIES_BEHIND;
+  });
 }
 
 /** A member starts far behind, after `prepare`. The strength is the rate of its links in bytes per second. */
@@ -127,8 +139,9 @@ function catchUpFault(
   options: Partial<Fault>,
   prepare?: (cluster: ClusterProcesses, victim: ClusterMember) => unknown,
 ): Fault {
-  const inject: Fault["inject"] = async (cluster, victim, { strength = CATCH_UP_RATE }) => {
-    await leaveBehind(cluster, victim, CATCH_UP_BYTES);
+  const inject: Fault["inject"] = async (cluster, victim, settings) => {
+    const { strength = CATCH_UP_RATE } = settings;
+    await leaveBehind(cluster, victim, settings);
     await prepare?.(cluster, victim);
     const cure = changeLinks(cluster, victim, "in", { bytesPerSecond: strength });
     cluster.restart(victim);
