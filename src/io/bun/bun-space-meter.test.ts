@@ -21,3 +21,10 @@ test("a total of zero means unknown", () => {
   expect(spaceOf({ ...DISK, files: 0 }, false).freeInodes).toBe(Infinity);
   expect(spaceOf({ ...DISK, blocks: 0 }, false).freeBytes).toBe(Infinity);
 });
+
+test.each([-1, 2 ** 64])("all ones mean unknown too, also if they arrive as %d", (ones) => {
+  expect(spaceOf({ ...DISK, ffree: ones }, false).freeInodes).toBe(Infinity);
+  expect(spaceOf({ ...DISK, files: ones }, false).freeInodes).toBe(Infinity);
+  expect(spaceOf({ ...DISK, blocks: ones }, false).freeBytes).toBe(Infinity);
+  expect(spaceOf({ ...DISK, bavail: ones }, false).freeBytes).toBe(Infinity);
+});

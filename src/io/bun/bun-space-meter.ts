@@ -54,16 +54,20 @@ export class BunSpaceMeter implements SpaceMeter {
 
 export function spaceOf(statistics: Statistics, usesReserved: boolean): DiskSpace {
   const { type, blocks, bfree, bavail, files, ffree } = statistics;
-  // File systems without a fixed size report no blocks at all.
-  if (blocks === 0) return UNKNOWN_SPACE;
+  // File systems without a fixed size report no blocks at all, or all ones, which arrive here as -1.
+  if (!isKnown(blocks) || blocks === 0 || !isKnown(bavail)) return UNKNOWN_SPACE;
   const blockBytes = statistics.frsize || statistics.bsize;
   const withReserved = bfree - Math.min(INTERNAL_BLOCKS_MAX, Math.ceil(blocks / 50));
   return {
     freeBytes: Math.max(bavail, usesReserved ? withReserved : 0) * blockBytes,
     capacityBytes: blocks * blockBytes,
-    freeInodes: files === 0 ? Number.POSITIVE_INFINITY : ffree,
+    freeInodes: files !== 0 && isKnown(files) && isKnown(ffree) ? ffree : Number.POSITIVE_INFINITY,
     canReserve: process.platform === "linux" && !WITHOUT_RESERVE.has(type >>> 0),
   };
+}
+
+function isKnown(count: number): boolean {
+  return Number.isSafeInteger(count) && count >= 0;
 }
 
 function canAllocate(path: string, bytes: number): boolean {
