@@ -33,6 +33,8 @@ export const topCommand: Command<ControlContext> = {
     "The numbers are per-second averages over the last 30 to 60 seconds. Under high load they are\n" +
     "estimated from a sample of the requests. `time` is the total request duration per second: 2 s means\n" +
     "that two requests were in progress on average.\n\n" +
+    "A call without keys is listed among the prefixes by its method, such as (LeaseGrant). The bytes of a\n" +
+    "watch stream count for the prefix of its latest watcher.\n\n" +
     "When authentication is enabled, only root can use this command. Each member reports the requests\n" +
     "that it has served; --cluster shows the total for all members.",
   flags: [

@@ -67,7 +67,7 @@ const BACKGROUND_METHODS: ReadonlySet<MethodName> = new Set([
   "KeyHistory",
 ]);
 /** Methods that wait for other clients' writes, which a stalled member would never see. */
-const WAITING_METHODS: readonly MethodName[] = ["Lock", "Campaign", "Observe"];
+export const WAITING_METHODS: readonly MethodName[] = ["Lock", "Campaign", "Observe"];
 
 /**
  * Election timeouts without a leader until a stream is ended. Calls fail at once, but reopening a

@@ -4,35 +4,32 @@
  * costs next to nothing and is always on. Its memory is bounded (base/heavy-hitters.ts).
  */
 import {
+  type CallContext,
   type CallUse,
   type CallUseReport,
-  EncodedMessage,
   type MethodHandler,
-  type MethodName,
   type MethodRow,
   ObservedCall,
-  type PutRequest,
-  type RangeRequest,
-  type TxnRequest,
+  type StreamCall,
   type UnaryCall,
 } from "../../api/index.ts";
-import { copyPart, equalBytes, prefixRangeEnd, utf8Text } from "../../base/bytes.ts";
 import { HeavyHitters } from "../../base/heavy-hitters.ts";
-import { groupLength } from "../../base/key-prefix.ts";
 import type { Clock } from "../../io/index.ts";
 import type { Access } from "../access/access.ts";
 import { hostOf } from "../access/shared-places.ts";
+import { WAITING_METHODS } from "../requests/call-gate.ts";
+import {
+  keySubject,
+  responseBytes,
+  responseKeys,
+  type Subject,
+  subjectReader,
+} from "./call-subject.ts";
+import { MeteredStream, observeWatches, type Use } from "./metered-stream.ts";
 
 export interface CallUsageParts {
   readonly access: Access;
   readonly clock: Clock;
-}
-
-/** Subject of a call, read before the call is served, because its bytes are gone afterwards. */
-interface Subject {
-  readonly prefix: string;
-  readonly list: string;
-  readonly bytes: number;
 }
 
 type Totals = Omit<CallUse, "name">;
@@ -51,7 +48,6 @@ const GAP_MEAN_MAX = 128;
 const GOLDEN = 0.6180339887498949;
 const NAMES_MAX = 200;
 const LISTED_MAX = 30;
-const NAME_BYTES_MAX = 128;
 /** Length of a window. A report covers one to two of them. */
 const WINDOW_MS = 30_000;
 
@@ -82,13 +78,28 @@ export class CallUsage {
     this.#last = this.#window;
   }
 
-  /** Wraps a method so that its calls are sampled, if SUBJECTS has it. */
-  count({ name }: MethodRow, handler: MethodHandler): MethodHandler {
-    const subjectOf = SUBJECTS[name];
-    if (subjectOf === undefined) return handler;
+  /** Wraps a method so that its calls are sampled. Every stream counts, because a single one can carry a heavy load. */
+  count(row: MethodRow, handler: MethodHandler): MethodHandler {
+    const subjectOf = subjectReader(row.name);
+    const isTimed = !row.clientStream && !WAITING_METHODS.includes(row.name);
+    if (row.serverStream) {
+      return (request, call: StreamCall<never>) => {
+        let subject = subjectOf(request);
+        const requests =
+          row.name !== "Watch"
+            ? request
+            : observeWatches(request, (key) => {
+                subject = keySubject(key, 0);
+              });
+        const metered = new MeteredStream(call, this.#parts.clock, isTimed, (use) =>
+          this.#add(call.context, subject, use, 1),
+        );
+        handler(requests as never, metered as never);
+      };
+    }
     return (request, call) => {
       if (--this.#left > 0) handler(request, call);
-      else handler(request, this.#measured(call, subjectOf(request)) as never);
+      else handler(request, this.#measured(call, subjectOf(request), isTimed) as never);
     };
   }
 
@@ -102,7 +113,7 @@ export class CallUsage {
     };
   }
 
-  #measured(call: UnaryCall<never>, subject: Subject): UnaryCall<never> {
+  #measured(call: UnaryCall<never>, subject: Subject, isTimed: boolean): UnaryCall<never> {
     const { clock } = this.#parts;
     const stoodFor = this.#gap;
     const startMs = clock.monotonicMs();
@@ -112,27 +123,22 @@ export class CallUsage {
     this.#gapMean = Math.min(gapMax, (this.#gapMean + callsPerMs * LOOK_EVERY_MS) / 2);
     this.#gap = Math.max(1, Math.round(((++this.#looks * GOLDEN) % 1) * 2 * this.#gapMean));
     this.#left = this.#gap;
-    return new ObservedCall(call, (response, error) =>
-      this.#note(call, subject, startMs, error === null ? response : null, stoodFor),
-    );
+    return new ObservedCall(call, (response, error) => {
+      const seconds = isTimed ? (clock.monotonicMs() - startMs) / 1000 : 0;
+      const bytes = subject.bytes + (error === null ? responseBytes(response) : 0);
+      const keys = error === null && subject.hasKeys ? responseKeys(response) : 0;
+      this.#add(call.context, subject, { calls: 1, keys, bytes, seconds }, stoodFor);
+    });
   }
 
-  #note(
-    { context }: UnaryCall<never>,
-    subject: Subject,
-    startMs: number,
-    response: unknown,
-    stoodFor: number,
-  ): void {
-    const seconds = (this.#parts.clock.monotonicMs() - startMs) / 1000;
-    const bytes = subject.bytes + answerBytes(response);
-    const keys = answerKeys(response);
+  #add(context: CallContext, subject: Subject, use: Use, stoodFor: number): void {
+    const { calls, keys, bytes, seconds } = use;
     const [, window] = this.#windows();
     const add = (hitters: HeavyHitters<Totals>, name: string): void => {
       // A caller that is heavy in calls, bytes or time must stay in the list, so one call, one
       // kilobyte and one millisecond weigh equally.
-      const totals = hitters.add(name, stoodFor * (1 + bytes / 1024 + seconds * 1000));
-      totals.calls += stoodFor;
+      const totals = hitters.add(name, stoodFor * (calls + bytes / 1024 + seconds * 1000));
+      totals.calls += stoodFor * calls;
       totals.keys += stoodFor * keys;
       totals.bytes += stoodFor * bytes;
       totals.seconds += stoodFor * seconds;
@@ -158,14 +164,6 @@ export class CallUsage {
   }
 }
 
-/** Sampled methods. */
-const SUBJECTS: { readonly [Name in MethodName]?: (request: never) => Subject } = {
-  Range: rangeSubject,
-  Put: ({ key, value }: PutRequest) => keySubject(key, key.length + value.length),
-  DeleteRange: ({ key }: RangeRequest) => keySubject(key, key.length),
-  Txn: txnSubject,
-};
-
 function newTotals(): Totals {
   return { calls: 0, keys: 0, bytes: 0, seconds: 0, slowestSeconds: 0 };
 }
@@ -187,65 +185,4 @@ function joined(windows: readonly HeavyHitters<Totals>[]): CallUse[] {
   }
   const heaviest = [...sums.values()].sort((a, b) => b.weight - a.weight);
   return heaviest.slice(0, LISTED_MAX).map(({ use }) => use);
-}
-
-function keySubject(key: Uint8Array, bytes: number): Subject {
-  return { prefix: utf8Text(copyPart(key, 0, groupLength(key))), list: "", bytes };
-}
-
-function rangeSubject(request: RangeRequest): Subject {
-  const { key, range_end } = request;
-  const subject = keySubject(key, key.length + range_end.length);
-  if (range_end.length === 0 || isStepThroughTree(request)) return subject;
-  return { ...subject, list: rangeText(key, range_end) };
-}
-
-/**
- * Recognizes the reads with which the console and `get --tree` skip from one prefix to the next. Each has
- * another range, so they would crowd out the lists of applications. They still count for their client and prefix.
- */
-function isStepThroughTree({ keys_only, serializable, revision, limit }: RangeRequest): boolean {
-  return keys_only && serializable && revision > 0 && limit > 0;
-}
-
-/** Formats a range for people, such as "a/*" for a prefix. */
-export function rangeText(key: Uint8Array, rangeEnd: Uint8Array): string {
-  const text = (bytes: Uint8Array) => utf8Text(bytes.subarray(0, NAME_BYTES_MAX));
-  if (rangeEnd.length === 0) return text(key);
-  if (key.length <= 1 && (key[0] ?? 0) === 0 && rangeEnd.length === 1 && rangeEnd[0] === 0)
-    return "*";
-  if (equalBytes(prefixRangeEnd(key), rangeEnd)) return `${text(key)}*`;
-  return `${text(key)} to ${rangeEnd.length === 1 && rangeEnd[0] === 0 ? "the end" : text(rangeEnd)}`;
-}
-
-/** Returns the subject of a transaction, which counts for the prefix of its first key. */
-function txnSubject(request: TxnRequest): Subject {
-  const { compare, success, failure } = request;
-  const { request_put, request_range, request_delete_range } = success[0] ?? failure[0] ?? {};
-  const first = request_put ?? request_range ?? request_delete_range ?? compare[0];
-  let bytes = 0;
-  for (const { request_put: put } of success) bytes += put?.value.length ?? 0;
-  return keySubject(first?.key ?? new Uint8Array(0), bytes);
-}
-
-interface ListedAnswer {
-  readonly kvs?: readonly unknown[];
-  readonly deleted?: number;
-}
-
-function answerKeys(response: unknown): number {
-  if (response === null) return 0;
-  if (response instanceof EncodedMessage) return response.keyCount;
-  const { kvs, deleted } = response as ListedAnswer;
-  return kvs?.length ?? deleted ?? 1;
-}
-
-function answerBytes(response: unknown): number {
-  if (response === null) return 0;
-  if (response instanceof EncodedMessage) return response.byteCount;
-  let bytes = 0;
-  for (const record of (response as ListedAnswer).kvs ?? []) {
-    if (record instanceof Uint8Array) bytes += record.length;
-  }
-  return bytes;
 }

@@ -6,7 +6,8 @@ import { type CallContext, EtcdError, GrpcCode, type TopReport } from "../../api
 import { latin1Bytes, utf8Text } from "../../base/bytes.ts";
 import type { Access } from "../access/access.ts";
 import type { MemberWatches } from "../watch/member-watches.ts";
-import { type CallUsage, rangeText } from "./call-usage.ts";
+import { rangeText } from "./call-subject.ts";
+import type { CallUsage } from "./call-usage.ts";
 import type { SpaceUsage } from "./space-usage.ts";
 
 export interface MemberUsageParts {
