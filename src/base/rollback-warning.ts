@@ -8,7 +8,6 @@ export const ROLLBACK_HELP =
 const COMMANDS: readonly (readonly [command: RegExp, release: string])[] = [
   [/cairn ctl config set compact-when-full/, "0.4.0 or earlier"],
   [/cairn (ctl restore|util recover-quorum)/, "0.3.0 or earlier"],
-  [/cairn ctl (config set|quota set|user add)/, "0.1.0"],
 ];
 
 /** Returns a sentence about the commands that a text names, or null if they leave every rollback possible. */
