@@ -27,6 +27,11 @@ export interface MemberSample {
   readonly heartbeatSendFailuresTotal: number;
   /** Whether the member rejects linearizable requests, because it cannot keep up. */
   readonly isBehind: boolean;
+  /** Whether its clients' writes have made no progress for a request timeout. */
+  readonly failsWrites: boolean;
+  /** Whether it starts and catches up, or cannot keep up with the quorum. */
+  readonly isCatchingUp: boolean;
+  readonly voterCount: number;
   /** Average delay of the latest Raft ticks; undefined for a lone member. */
   readonly tickDelayMs: number | undefined;
   /** Number of received snapshots that are being installed. */

@@ -3,7 +3,7 @@
 
 import { expect, test } from "bun:test";
 import { AlarmType } from "../../api/index.ts";
-import { CLUSTER_CHECKS } from "./cluster-checks.ts";
+import { CLUSTER_CHECKS, diagnose } from "./cluster-checks.ts";
 import type { ClusterFacts, MemberFacts } from "./cluster-facts.ts";
 import { findingsOf } from "./finding.ts";
 import type { ArchiveReport, MemberReport } from "./member-report.ts";
@@ -952,4 +952,14 @@ test("members that are connected but report nothing are not taken for healthy", 
     "m1 cannot communicate with a majority of the members: " +
       "m2 (connected, but no report arrives), m3 (connected, but no report arrives).",
   );
+});
+
+test.each([
+  [{}, /^Writes through m3 time out/],
+  [{ recentSyncSeconds: 8 }, /^A disk is so slow that requests fail/],
+  [{ syncSeconds: 0.5 }, /^Writes through m3 time out/],
+])("a member whose writes time out is broken, with the report %j", (changes, what) => {
+  const findings = diagnose(cluster(report({ ...changes, failsWrites: true })));
+  const faults = findings.filter(({ severity }) => severity === "fault");
+  expect(faults.map((each) => each.what)).toEqual([expect.stringMatching(what)]);
 });

@@ -1,7 +1,9 @@
 /** Lists the checks of a running cluster. */
 import { archive } from "./archive-checks.ts";
+import type { ClusterFacts } from "./cluster-facts.ts";
 import { corruption, disk } from "./disk-checks.ts";
-import type { ClusterCheck } from "./member-check.ts";
+import { findingsOf, type NamedFinding } from "./finding.ts";
+import { type ClusterCheck, namesOf, reporting } from "./member-check.ts";
 import { learners, members, size, versions } from "./membership-checks.ts";
 import { network } from "./network-checks.ts";
 import { oneCluster } from "./one-cluster.ts";
@@ -47,3 +49,16 @@ export const CLUSTER_CHECKS: readonly ClusterCheck[] = [
   settings,
   access,
 ];
+
+/** Runs all checks. A cluster whose writes fail is broken, even if no check has found a fault that explains it. */
+export function diagnose(facts: ClusterFacts): NamedFinding[] {
+  const findings = findingsOf(CLUSTER_CHECKS, facts);
+  const failing = reporting(facts).filter(({ report }) => report.failsWrites);
+  if (failing.length === 0 || findings.some(({ severity }) => severity === "fault"))
+    return findings;
+  const what = `Writes through ${namesOf(failing)} time out.`;
+  const remedy =
+    'Fix the other problems first. If there are none, search the logs for "slow fdatasync" and ' +
+    '"lost TCP streaming connection", and look for expensive requests: cairn ctl top';
+  return [{ check: quorum.name, severity: "fault", what, remedy }, ...findings];
+}

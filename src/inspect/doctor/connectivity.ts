@@ -54,8 +54,9 @@ export function hasJustStarted({ report }: MemberFacts): boolean {
   return report.uptimeSeconds * 1000 < STARTING_ELECTIONS * electionMsOf(report);
 }
 
-/** Returns whether a member fails writes and linearizable reads, although enough members run. */
+/** Returns whether a member fails writes, although enough members run. */
 export function isImpaired({ report }: MemberFacts, facts: ClusterFacts): boolean {
   if (report === null || runningVoterCount(facts) < quorumSize(facts)) return false;
-  return report.leader === 0n || report.isCutOff === true || report.isBehind === true;
+  const { leader, isCutOff, isBehind, failsWrites } = report;
+  return leader === 0n || isCutOff === true || isBehind === true || failsWrites === true;
 }

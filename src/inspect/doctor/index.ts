@@ -1,4 +1,4 @@
-export { CLUSTER_CHECKS } from "./cluster-checks.ts";
+export { CLUSTER_CHECKS, diagnose } from "./cluster-checks.ts";
 export type { ClusterFacts, EndpointView, MemberFacts, PrefixFacts } from "./cluster-facts.ts";
 export { isConnectedToAPeer } from "./connectivity.ts";
 export { CHECK_DISK } from "./disk-checks.ts";

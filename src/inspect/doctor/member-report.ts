@@ -78,6 +78,8 @@ export const ownReport = z.object({
   isUpToDate: boolean,
   /** Whether it rejects linearizable requests, because it cannot keep up with the others. */
   isBehind: boolean,
+  /** Whether requests that pass through the log time out on this member. */
+  failsWrites: boolean,
   /** Whether it serves no keys because of --await-restore. */
   awaitsRestore: boolean,
   uptimeSeconds: number,

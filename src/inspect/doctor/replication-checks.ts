@@ -66,7 +66,8 @@ export const leader: ClusterCheck = each(
     }
     // A leader that is down and a lost quorum have findings of their own.
     if (facts.downIds?.includes(report.leader) || lacksVoters) return null;
-    if (!isImpaired(member, facts)) return null;
+    // Writes that time out while reads succeed have one finding for the whole cluster.
+    if (!isImpaired(member, facts) || !(report.isCutOff || report.isBehind)) return null;
     if (facts.members.length > 1) return cutOffFinding(name);
     return {
       ...cutOffFinding(name),

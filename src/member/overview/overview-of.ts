@@ -3,13 +3,12 @@
 import type { ClusterOverview } from "../../api/answers/index.ts";
 import { ALARM_NAMES, type LoadReport } from "../../api/index.ts";
 import {
-  CLUSTER_CHECKS,
   type ClusterFacts,
   clusterSummary,
+  diagnose,
   expiryDate,
   expiryName,
   type Fact,
-  findingsOf,
   isConnectedToAPeer,
   type MemberFacts,
   needsAction,
@@ -62,7 +61,7 @@ export function overviewOf(cluster: SeenCluster): ClusterOverview {
     isAskedAnonymously: UNKNOWN,
     space,
   };
-  const findings = findingsOf(CLUSTER_CHECKS, facts).map(withWarnings).filter(needsAction);
+  const findings = diagnose(facts).map(withWarnings).filter(needsAction);
   const answers = seen.flatMap(({ answer }) => (answer === null ? [] : [answer]));
   const reports = answers.map(({ report }) => report);
   const leader = reports.find((report) => report.leader !== 0n)?.leader;

@@ -99,6 +99,7 @@ export function ownAnswer(
       isCutOff: isUpToDate === false || isCutOff({ member, transport }),
       isUpToDate,
       isBehind: sample.isBehind,
+      failsWrites: sample.failsWrites,
       awaitsRestore: member.awaitsRestore(),
       uptimeSeconds,
       requestsPerSecond: load.requestsPerSecond,

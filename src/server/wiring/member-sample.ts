@@ -3,7 +3,7 @@ import { ALARM_NAMES, type MemberSample } from "../../api/index.ts";
 import { quoteIfBinary } from "../../base/go-quote.ts";
 import { ETCD_VERSION } from "../../base/version.ts";
 import type { BuiltParts } from "./build-services.ts";
-import type { MemberOptions } from "./member-options.ts";
+import { type MemberOptions, requestTimeoutMs } from "./member-options.ts";
 
 export function sampleOf(options: MemberOptions, parts: BuiltParts): MemberSample {
   const { store, storage, alarms, auth, membership, stateMachine, node } = parts.state;
@@ -28,6 +28,9 @@ export function sampleOf(options: MemberOptions, parts: BuiltParts): MemberSampl
     slowApplyTotal: parts.applyObserver.slowCount,
     heartbeatSendFailuresTotal: parts.loop.lateHeartbeats,
     isBehind: parts.fitness.cause !== null,
+    failsWrites: parts.progress.meter.report().stalledMs >= requestTimeoutMs(options),
+    isCatchingUp: parts.fitness.endsStreams || parts.fence.earlyService === "outdated",
+    voterCount: parts.node.raft.configuration.voters.length,
     tickDelayMs: parts.loop.tickDelayMs(),
     snapshotAppliesInProgress: parts.loop.installing,
     snapshotTransfers: parts.snapshotSender.sample(),

@@ -115,18 +115,22 @@ async function readMember(
     awaitsRestore: own.awaitsRestore ?? (own.keys === 0 && (await awaitsRestore(session))),
     isCutOff: probe.isCutOff ?? own.isCutOff,
     isUpToDate: probe.isUpToDate ?? own.isUpToDate,
+    failsWrites: own.failsWrites || probe.failsWrites,
     clockAheadMs: aheadMs,
   };
   return { problem: null, report, isOfEtcd };
 }
 
-/** A member that only receives messages reports a leader, so a request has to show that it also reaches one. */
+/**
+ * A member that only receives messages reports a leader, so a request has to show that it also reaches one. A read
+ * needs only heartbeats, but the list of alarms passes through the log like a write, and changes no key.
+ */
 async function probeLeader(
   session: Session,
   endpoint: string,
   status: StatusResponse,
-): Promise<Pick<MemberReport, "isCutOff" | "isUpToDate">> {
-  const unknown = { isCutOff: UNKNOWN, isUpToDate: UNKNOWN };
+): Promise<Pick<MemberReport, "isCutOff" | "isUpToDate" | "failsWrites">> {
+  const unknown = { isCutOff: UNKNOWN, isUpToDate: UNKNOWN, failsWrites: UNKNOWN };
   // etcd 3.4 ignores `linearizable`.
   if (status.leader === 0n || status.isLearner || status.version.startsWith("3.4.")) return unknown;
   const { settings } = variablesOf(await memberPage(session, endpoint, "/debug/vars"));
@@ -134,10 +138,17 @@ async function probeLeader(
     session.bounded.timeoutMs ?? 0,
     Number(settings?.["election-timeout"] ?? 0),
   );
-  return session.client.cluster.memberList({ linearizable: true }, { timeoutMs }).then(
-    () => ({ isCutOff: false, isUpToDate: true }),
-    (error) => (isLostAnswer(error) ? { isCutOff: true, isUpToDate: false } : unknown),
-  );
+  const timesOut = (request: Promise<unknown>): Promise<Fact<boolean>> =>
+    request.then(
+      () => false,
+      (error) => isLostAnswer(error) || UNKNOWN,
+    );
+  const { cluster, maintenance } = session.client;
+  const [isCutOff, failsWrites] = await Promise.all([
+    timesOut(cluster.memberList({ linearizable: true }, { timeoutMs })),
+    timesOut(maintenance.alarm({}, { timeoutMs })),
+  ]);
+  return { isCutOff, isUpToDate: isCutOff === UNKNOWN ? UNKNOWN : !isCutOff, failsWrites };
 }
 
 function uncheckedOf(

@@ -12,6 +12,7 @@ import {
   CLUSTER_CHECKS,
   clientCertificateFinding,
   connectionRemedy,
+  diagnose,
   findingsOf,
   type NamedFinding,
   needsAction,
@@ -115,7 +116,7 @@ async function checkCluster(session: Session, unchecked: string[]): Promise<Name
   const facts = await clusterFacts(session, unchecked);
   const canLogIn = facts.isAuthEnabled && facts.hasQuorum;
   const passwords = canLogIn ? await emptyPasswordFindings(session, unchecked) : [];
-  return [...findingsOf(CLUSTER_CHECKS, facts), ...passwords];
+  return [...diagnose(facts), ...passwords];
 }
 
 /** A learner rejects the doctor's requests, so they go to a voter that it names, if one answers. */

@@ -36,6 +36,7 @@ export function reportOf(
     isCutOff: own?.isCutOff,
     isUpToDate: UNKNOWN,
     isBehind: UNKNOWN,
+    failsWrites: UNKNOWN,
     awaitsRestore: own?.awaitsRestore,
     uptimeSeconds: UNKNOWN,
     requestsPerSecond: UNKNOWN,
