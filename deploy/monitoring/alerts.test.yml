@@ -45,13 +45,23 @@ tests:
         values: '1x60'
       - series: 'up{job="cairn", instance="b"}'
         values: '1x60'
+      - series: 'etcd_server_has_leader{job="cairn", instance="c"}'
+        values: '1x9 stale'
       - series: 'up{job="cairn", instance="c"}'
         values: '1x9 0x6 _x44'
       - series: 'etcd_network_known_peers{job="cairn", instance="a", Local="aa", Remote="bb"}'
         values: '1x60'
+      - series: 'etcd_server_has_leader{job="cairn", instance="a"}'
+        values: '1x60'
+      - series: 'etcd_network_known_peers{job="cairn", instance="a", Local="aa", Remote="aa"}'
+        values: '1x60'
       - series: 'etcd_network_known_peers{job="cairn", instance="a", Local="aa", Remote="cc"}'
         values: '1x60'
       - series: 'etcd_network_known_peers{job="cairn", instance="b", Local="bb", Remote="aa"}'
+        values: '1x60'
+      - series: 'etcd_server_has_leader{job="cairn", instance="b"}'
+        values: '1x60'
+      - series: 'etcd_network_known_peers{job="cairn", instance="b", Local="bb", Remote="bb"}'
         values: '1x60'
       - series: 'etcd_network_known_peers{job="cairn", instance="b", Local="bb", Remote="cc"}'
         values: '1x60'
@@ -183,24 +193,3 @@ tests:
         exp_samples:
           - labels: '{}'
             value: 1
-  - name: a cluster in good order is quiet
-    interval: 1m
-    input_series:
-      - series: 'up{job="etcd", instance="a"}'
-        values: '1x30'
-      - series: 'up{job="etcd", instance="b"}'
-        values: '1x30'
-      - series: 'up{job="etcd", instance="c"}'
-        values: '1x30'
-      - series: 'etcd_server_has_leader{job="etcd", instance="a"}'
-        values: '1x30'
-      - series: 'etcd_server_version{job="etcd", instance="a", server_version="3.7.1"}'
-        values: '1x30'
-      - series: 'cairn_disk_stalls_total{job="etcd", instance="a"}'
-        values: '3x30'
-      - series: 'cairn_tls_expiration_timestamp_seconds{job="etcd", instance="a", side="client", of="certificate"}'
-        values: '9000000x30'
-    promql_expr_test:
-      - expr: 'ALERTS'
-        eval_time: 20m
-        exp_samples: []

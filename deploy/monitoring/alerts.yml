@@ -6,13 +6,29 @@ groups:
       # Members know how many they are, also when a target is gone that Prometheus does not look for any more.
       - record: cairn:members
         expr: |
-          max by (job) (count by (job, instance) (etcd_network_known_peers{job=~".*(etcd|cairn).*"})) + 1
+          max by (job) (count by (job, instance) (etcd_network_known_peers{job=~".*(etcd|cairn).*"}))
           or count by (job) (up{job=~".*(etcd|cairn).*"})
 
+      # Earlier releases do not export the number of voters.
+      - record: cairn:voters
+        expr: max by (job) (cairn_cluster_voters{job=~".*(etcd|cairn).*"}) or cairn:members
+
+      # A voter that responds to scrapes may still be unable to serve.
+      - record: cairn:working_voters
+        expr: |
+          count by (job) (
+            etcd_server_has_leader{job=~".*(etcd|cairn).*"} == 1
+            unless on (job, instance) (
+              etcd_server_is_learner == 1 or cairn_database_corrupt == 1 or max_over_time(cairn_member_impaired[1m]) == 1
+            )
+          )
+          or 0 * cairn:members
+
+      # The target of a removed member may remain, and is ignored if all members respond.
       - alert: CairnMemberDown
         expr: |
           max by (job, Remote) (etcd_network_active_peers{job=~".*(etcd|cairn).*"}) == 0
-          or on (job) up{job=~".*(etcd|cairn).*"} == 0
+          or on (job) (up{job=~".*(etcd|cairn).*"} == 0 unless on (job) sum by (job) (up) >= cairn:members)
         for: 3m
         labels:
           severity: warning
@@ -22,14 +38,23 @@ groups:
 
       - alert: CairnNoFailureLeft
         expr: |
-          sum by (job) (up{job=~".*(etcd|cairn).*"}) <= floor(cairn:members / 2) + 1
-          and on (job) cairn:members > 2
+          cairn:working_voters <= floor(cairn:voters / 2) + 1
+          and on (job) cairn:voters > 2
         for: 5m
         labels:
           severity: critical
         annotations:
           summary: The cluster cannot tolerate another member failure.
-          description: 'Cluster {{ $labels.job }}: only {{ $value }} members are up, so the cluster has lost quorum or will lose it with the next failure. Bring the other members back now.'
+          description: 'Cluster {{ $labels.job }}: only {{ $value }} voting members work, so the cluster has lost quorum or will lose it with the next failure. Run `cairn ctl doctor`, and bring the other members back now.'
+
+      - alert: CairnMemberImpaired
+        expr: max_over_time(cairn_member_impaired{job=~".*(etcd|cairn).*"}[1m]) == 1
+        for: 3m
+        labels:
+          severity: warning
+        annotations:
+          summary: A member is running, but does not serve writes.
+          description: 'Cluster {{ $labels.job }}: {{ $labels.instance }} has been catching up or timing out for minutes. Run `cairn ctl doctor`.'
 
       - alert: CairnNoLeader
         expr: etcd_server_has_leader{job=~".*(etcd|cairn).*"} == 0
@@ -40,8 +65,11 @@ groups:
           summary: A member has no leader and cannot serve writes.
           description: 'Cluster {{ $labels.job }}: {{ $labels.instance }} has had no leader for a minute. Run `cairn ctl doctor`.'
 
+      # Each restart may cost an election, and the restarted member counts its leader once more.
       - alert: CairnManyElections
-        expr: max by (job) (increase(etcd_server_leader_changes_seen_total{job=~".*(etcd|cairn).*"}[15m])) > 3
+        expr: |
+          max by (job) (increase(etcd_server_leader_changes_seen_total{job=~".*(etcd|cairn).*"}[15m]))
+          > on (job) 3 + 2 * (sum by (job) (changes(process_start_time_seconds[15m])) or 0 * cairn:members)
         for: 5m
         labels:
           severity: warning

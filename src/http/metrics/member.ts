@@ -73,6 +73,13 @@ const MEMBER_ROWS: readonly Row<MemberSample>[] = [
     "Whether a received snapshot is being installed.",
     (s) => s.snapshotAppliesInProgress,
   ],
+  ["cairn_cluster_voters", "gauge", "Number of voting members.", (s) => s.voterCount],
+  [
+    "cairn_member_impaired",
+    "gauge",
+    "Whether this member catches up with the quorum, or its clients' writes have timed out for a request timeout.",
+    (s) => Number(s.isCatchingUp || s.failsWrites),
+  ],
   [
     "cairn_disk_stalls_total",
     "counter",
