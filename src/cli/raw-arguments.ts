@@ -1,5 +1,5 @@
 /**
- * Arguments of the process, including bytes that are not UTF-8 (see output/argument-bytes.ts). The
+ * Arguments of the process, including bytes that are not UTF-8 (see base/argument-bytes.ts). The
  * runtime replaces such bytes; on Linux the kernel still has them.
  */
 import { readFileSync } from "node:fs";

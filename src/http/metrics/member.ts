@@ -155,7 +155,7 @@ const MEMBER_ROWS: readonly Row<MemberSample>[] = [
   [
     "cairn_memory_limit_bytes",
     "gauge",
-    "Memory limit of the process. Compare it with the resident memory size.",
+    "Memory limit of the process. The resident size may exceed it, because pages that the kernel can drop do not count.",
     (s) => s.memoryLimitBytes,
   ],
   [
