@@ -50,7 +50,8 @@ const status: Command<ControlContext> = {
   short: "Shows the version, database size and raft state of members",
   long:
     "With --write-out=simple, prints one line for each endpoint, with these comma-separated columns:\n" +
-    "endpoint, ID, version, db size, is leader, is learner, raft term, raft index, raft applied index, errors.\n" +
+    "endpoint, ID, version, storage version, db size, in use, percentage not in use, quota, is leader, is learner,\n" +
+    "raft term, raft index, raft applied index, errors, downgrade target version, downgrade enabled.\n" +
     "Certificates that expire within 30 days are listed on standard error. The formats json and fields list " +
     "all certificates.",
   async run(context, flags) {
