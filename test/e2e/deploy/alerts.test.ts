@@ -17,8 +17,8 @@ import { runProgram } from "../../support/run-program.ts";
 const RULES = join(repositoryDirectory, "deploy", "monitoring", "alerts.yml");
 const USED_NAMES = new Set(readFileSync(RULES, "utf8").match(/\w+/g));
 const HELD_MINUTES = 15;
-/** These alerts judge the disk of the machine that runs the test. */
-const OF_THE_MACHINE = "CairnDisk(Slow|Stalls|AlmostFull)";
+/** These alerts judge the speed and the disk of the machine that runs the test. */
+const OF_THE_MACHINE = "CairnPeersSlow|CairnDisk(Slow|Stalls|AlmostFull)";
 const PAGE = "CairnNoFailureLeft";
 
 const start = (size, options) =>
