@@ -38,7 +38,7 @@ const TRANSACTION_RULES: Rules<TransactionOptions> = {
 
 const TRIES_DEFAULT = 100;
 const PAUSE_MS_MAX = 250;
-const SLOTS_PER_WINDOW = 4;
+const SLOT_MS_MIN = 0.25;
 /** A transaction is too slow for the history once compactions have cost it both this many attempts and this time. */
 const COMPACTED_TRIES_MAX = 3;
 const COMPACTED_MS_MAX = 10_000;
@@ -225,19 +225,20 @@ const slotsOfClients = new WeakMap<EtcdClient, Map<string, number>>();
 
 /**
  * Waits before a retry. A random pause separates it from other clients. The retries of one client also take turns on
- * their keys, in slots that grow with each conflict, so that a burst of any size spreads out as far as it needs to.
+ * their keys, in slots that grow with each conflict until an attempt fits, so that a burst of any size spreads out.
  */
 async function awaitTurn(
   scope: Scope,
   keys: readonly string[],
-  windowMs: number,
+  { number, attemptMs }: { readonly number: number; readonly attemptMs: number },
   signal: AbortSignal | undefined,
 ): Promise<void> {
   const slots = slotsOfClients.get(scope.root.etcd) ?? new Map<string, number>();
   slotsOfClients.set(scope.root.etcd, slots);
   const nowMs = scope.etcd.clock.monotonicMs();
   const startMs = Math.max(nowMs, ...keys.map((key) => slots.get(key) ?? 0));
-  const endMs = startMs + windowMs / SLOTS_PER_WINDOW;
+  const endMs = startMs + backoffDelayMs(number, SLOT_MS_MIN, 2 * attemptMs);
+  const windowMs = backoffDelayMs(number, 1, PAUSE_MS_MAX);
   for (const key of keys) slots.set(key, endMs);
   try {
     await scope.pause(Math.max(startMs - nowMs, Math.random() * windowMs), signal);
@@ -258,19 +259,20 @@ export async function runTransaction<Result>(
   let compactedTries = 0;
   let compactedMs = 0;
   let transaction: Transaction | undefined;
+  let attemptMs = 0;
   for (let number = 0; number < tries; number++) {
     // Many who try at the same time, again and again, would let only one through each time.
     if (number > 1) {
-      const windowMs = backoffDelayMs(number, 1, PAUSE_MS_MAX);
-      await awaitTurn(scope, transaction!.modifiedKeys(), windowMs, options.signal);
+      await awaitTurn(scope, transaction!.modifiedKeys(), { number, attemptMs }, options.signal);
     }
     const startMs = clock.monotonicMs();
     transaction = new Transaction(scope, options);
     const outcome = await transaction.attempt(work);
+    attemptMs = clock.monotonicMs() - startMs;
     if (outcome === null) continue;
     if ("result" in outcome) return outcome.result;
     compactedTries++;
-    compactedMs += clock.monotonicMs() - startMs;
+    compactedMs += attemptMs;
     if (compactedTries >= COMPACTED_TRIES_MAX && compactedMs >= COMPACTED_MS_MAX) {
       throw new CompactedError(
         `the transaction's reads outlasted the history in ${compactedTries} attempts: ${outcome.message}`,
