@@ -1,5 +1,4 @@
-// Measures the disk space and the memory of a small store from `open`, beside `node:sqlite`. It needs Linux, and Node 22.13
-// or later as `node`:
+// Measures the disk space and the memory of a small store from `open`, beside `node:sqlite`. It needs Linux:
 //   bun test/bench/small-store.ts
 import assert from "node:assert/strict";
 import { rmSync, writeFileSync } from "node:fs";
@@ -30,7 +29,7 @@ function report(state) {
 const PROGRAMS = {
   cairn: `
 import { open } from "cairn-kv";
-const kv = await open(store, { history: "1s" });
+const kv = await open(store, { history: "1s", timeout: "1m" });
 await kv.put("first", "1");
 report("new store with one key");
 for (let round = 0; round < ROUNDS; round++) {
@@ -39,11 +38,8 @@ for (let round = 0; round < ROUNDS; round++) {
 const { revision } = (await kv.etcd.status()).header;
 const isCompacted = () => kv.etcd.range({ key: "first", revision: Number(revision) - 1 }).then(() => false, () => true);
 while (!(await isCompacted())) await sleep(500);
-await sleep(5000);
-report("after the overwrites");
-await kv.etcd.defragment();
 await sleep(30_000);
-report("30 s after a defragmentation");
+report("30 s after the overwrites");
 await kv.close();
 report("closed");`,
 
@@ -60,10 +56,8 @@ for (let round = 0; round < ROUNDS; round++) {
   for (let id = 0; id < SESSIONS; id++) put.run("sessions/" + id, session(), Date.now() + 1_800_000);
   db.exec("COMMIT");
 }
-report("after the overwrites");
-db.exec("VACUUM; PRAGMA wal_checkpoint(TRUNCATE)");
 await sleep(30_000);
-report("30 s after a VACUUM");
+report("30 s after the overwrites");
 db.close();
 report("closed");`,
 };
@@ -74,7 +68,7 @@ try {
     console.log(name);
     const script = join(project, `${index}.mjs`);
     writeFileSync(script, COMMON + program);
-    const command = ["node", "--no-warnings", script, join(project, `store-${index}`)];
+    const command = [process.execPath, script, join(project, `store-${index}`)];
     assert.equal(await Bun.spawn(command, { stdout: "inherit" }).exited, 0);
   }
 } finally {
