@@ -155,7 +155,7 @@ const MEMBER_ROWS: readonly Row<MemberSample>[] = [
   [
     "cairn_memory_limit_bytes",
     "gauge",
-    "Memory limit of the process. The resident size may exceed it, because pages that the kernel can drop do not count.",
+    "Memory limit of the process. The resident size can exceed it by pages that the kernel can drop.",
     (s) => s.memoryLimitBytes,
   ],
   [
