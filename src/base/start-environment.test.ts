@@ -13,12 +13,9 @@ test.each([
 });
 
 test.each([
-  [0.5, 128],
-  [1, 128],
-  [6.4, 256],
-  [16, 1024],
-  [500, 1024],
-])("a commit limit of %p GiB leaves %p MiB for shapes", (limitGib, sizeMib) => {
-  const { BUN_JSC_structureHeapSizeInKB } = environmentForCommitLimit(limitGib * 2 ** 20);
-  expect(BUN_JSC_structureHeapSizeInKB).toBe(String(sizeMib * 1024));
+  [1, "131072"],
+  [1.99, "131072"],
+  [2, undefined],
+])("under a commit limit of %p GiB, the space for shapes is %p KiB", (limitGib, size) => {
+  expect(environmentForCommitLimit(limitGib * 2 ** 20).BUN_JSC_structureHeapSizeInKB).toBe(size);
 });

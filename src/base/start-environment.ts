@@ -58,18 +58,18 @@ export const START_ENVIRONMENT: Readonly<Record<string, string>> = {
   BUN_JSC_jitMemoryReservationSize: "134217728",
 };
 
-const SHAPES_KIB_MIN = 128 * 1024;
-const SHAPES_KIB_MAX = 1024 * 1024;
+/** Commit limit below which the runtime's own reservation may keep a member from starting. */
+const SMALL_COMMIT_LIMIT_KIB = 2 * 1024 * 1024;
+const SMALL_SHAPES_KIB = 128 * 1024;
 
 /**
- * Returns the variable that shrinks the 4 GiB which the runtime reserves for the shapes of objects, to about a
- * sixteenth of the commit limit. Use it only if the kernel charges for reservations: clients choose the field names in
- * JSON, each new name takes a shape, and the runtime aborts instead of collecting garbage if that space runs out.
+ * Returns the variable that shrinks the 4 GiB which the runtime reserves for the shapes of objects, if a member could
+ * not start otherwise. Clients choose the field names in JSON, each new name takes a shape, and the runtime aborts
+ * instead of collecting garbage if that space runs out.
  */
 export function environmentForCommitLimit(limitKib: number): Record<string, string> {
-  const powerOfTwo = 2 ** Math.floor(Math.log2(limitKib / 16));
-  const sizeKib = Math.min(Math.max(powerOfTwo, SHAPES_KIB_MIN), SHAPES_KIB_MAX);
-  return { BUN_JSC_structureHeapSizeInKB: String(sizeKib) };
+  if (limitKib >= SMALL_COMMIT_LIMIT_KIB) return {};
+  return { BUN_JSC_structureHeapSizeInKB: String(SMALL_SHAPES_KIB) };
 }
 
 const LIMIT_FLAG = /^--?memory-limit(?:=(.*))?$/;
