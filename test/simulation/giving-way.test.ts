@@ -90,7 +90,7 @@ longTest(
       put(leader, SMALL);
       for (const each of followers) put(each, step % 4 === 0 ? LARGE : SMALL);
     };
-    expectTimes(elections(30, write), [15]);
+    expectTimes(elections(40, write), [15], 10);
   },
 );
 
@@ -101,6 +101,39 @@ longTest("a leader gives way if its entries commit, but all of them too late", (
   expect(elections(8, () => put(leader, LARGE))).toEqual([]);
   expect(leader.member.node.commit()).toBeGreaterThan(commit + 1);
   expect(elections(15, () => put(leader, LARGE))).toHaveLength(1);
+});
+
+/** Returns clients at the followers, which each send a small and a large write in turns, one at a time. */
+function alternatingClients({ followers, put }) {
+  const clients = followers.map((member) => ({ member, count: 0, write: { error: null } }));
+  return () => {
+    for (const client of clients.filter(({ write }) => write.error !== undefined))
+      client.write = put(client.member, client.count++ % 8 === 0 ? LARGE : SMALL);
+  };
+}
+
+longTest(
+  "a leader gives way if only every large write of clients at the followers times out",
+  () => {
+    const parts = started();
+    parts.limit(parts.leader, WRONG_MTU);
+    expectTimes(parts.elections(60, alternatingClients(parts)), [18], 4);
+  },
+);
+
+longTest("handovers for lost writes back off too", () => {
+  const { cluster, network, put, elections } = started();
+  const write = alternatingClients({ followers: cluster.members, put });
+  // The fault follows the leadership, and spares the leader's own writes.
+  const times = elections(200, () => {
+    for (const from of cluster.members) {
+      for (const to of cluster.members)
+        network.limitBulk(from.name, to.name, to === cluster.leader() ? WRONG_MTU : {});
+    }
+    write();
+  });
+  expect(times.length).toBeWithin(2, 7);
+  expect(times.at(-1) - times.at(-2)).toBeGreaterThan(55);
 });
 
 const REASONS_TO_STAY = {

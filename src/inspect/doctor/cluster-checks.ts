@@ -59,6 +59,7 @@ export function diagnose(facts: ClusterFacts): NamedFinding[] {
   const what = `Writes through ${namesOf(failing)} time out.`;
   const remedy =
     'Fix the other problems first. If there are none, search the logs for "slow fdatasync" and ' +
-    '"lost TCP streaming connection", and look for expensive requests: cairn ctl top';
+    '"lost TCP streaming connection". ' +
+    "To find expensive requests, run: cairn ctl top";
   return [{ check: quorum.name, severity: "fault", what, remedy }, ...findings];
 }

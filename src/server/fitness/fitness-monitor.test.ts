@@ -35,7 +35,7 @@ function setup() {
       isLeader: () => false,
       term: () => 1,
     },
-    queue: { appliedCount: 0, appliedInOrderCount: 0, oldestAgeMs: () => facts.writeAgeMs ?? 0 },
+    queue: { appliedCount: 0, lossCount: 0, oldestAgeMs: () => facts.writeAgeMs ?? 0 },
     wal: { syncedIndex: () => facts.synced },
     snapshots: Object.assign(facts, { receivedBytes: () => 0 }),
     peerAppliedIndex: (peer) => facts.peers[peer] ?? 0,

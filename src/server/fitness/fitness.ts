@@ -14,8 +14,6 @@ const FASTER_FACTOR = 5;
 export const TOLERANCE_ELECTIONS_MAX = 10;
 /** Maximum number of syncs that one write waits for, which it does if the log begins a new segment. */
 const SYNCS_PER_WRITE_MAX = 4;
-/** Request timeouts for which a quorum must lose writes if other writes succeed. One broken connection is no reason. */
-const LOSING_TIMEOUTS = 2;
 /** Maximum factor by which fruitless handovers extend the next leader's time. */
 const BACKOFF_FACTOR_MAX = 8;
 
@@ -26,8 +24,10 @@ export interface Timeouts {
 
 /** What a voter knows about the writes of its own clients. Members exchange it while writes are stalled. */
 export interface ProgressReport {
-  /** Time for which the oldest waiting writes have made no progress, or 0 if no write is overdue. */
+  /** Time for which writes have waited while none succeeded, or 0 if no write is overdue. */
   readonly stalledMs: number;
+  /** Time for which some writes have repeatedly been lost on their way to this term's leader, or 0. */
+  readonly losingMs: number;
   /** Time since a write was last applied before its timeout, or Infinity. */
   readonly sinceSuccessMs: number;
   /** Time for which the member could have served in a quorum without the leader. */
@@ -120,6 +120,10 @@ export function isSyncTooSlow(syncMs: number, { requestTimeoutMs }: Timeouts): b
   return SYNCS_PER_WRITE_MAX * syncMs >= requestTimeoutMs;
 }
 
+export function hasFailingWrites({ stalledMs, losingMs }: ProgressReport): boolean {
+  return stalledMs > 0 || losingMs > 0;
+}
+
 /** Returns whether nothing at a follower explains why writes have timed out. */
 export function isAvailable(report: ProgressReport, { requestTimeoutMs }: Timeouts): boolean {
   return report.availableMs >= requestTimeoutMs;
@@ -140,15 +144,14 @@ function stallCause(
 
 /**
  * Returns how long the cluster's writes have been failing, or 0 if they are not. They fail if some are stalled and
- * none succeeds anywhere, or if a quorum keeps losing writes, as on a path that drops only the large ones.
+ * none succeeds anywhere, or if a quorum keeps losing writes, as on a path that drops only the large ones. Losses are
+ * counted for each term, so they are assumed to have begun before this leader's election.
  */
-function writeOutageMs({ own, others, voterCount }: Measurements, timeoutMs: number): number {
-  const reports = [own, ...others];
-  const stalls = reports.map(({ stalledMs }) => stalledMs).sort((a, b) => b - a);
+function writeOutageMs(measured: Measurements, timeoutMs: number): number {
+  const reports = [measured.own, ...measured.others];
   const sinceSuccessMs = Math.min(...reports.map((each) => each.sinceSuccessMs));
-  const quorumStalledMs = stalls[majorityOf(voterCount) - 1] ?? 0;
-  return Math.max(
-    stalls[0]! >= timeoutMs && sinceSuccessMs >= timeoutMs ? sinceSuccessMs : 0,
-    quorumStalledMs >= LOSING_TIMEOUTS * timeoutMs ? quorumStalledMs : 0,
-  );
+  if (sinceSuccessMs >= timeoutMs && reports.some(({ stalledMs }) => stalledMs >= timeoutMs))
+    return sinceSuccessMs;
+  const losing = reports.filter(({ losingMs }) => losingMs >= timeoutMs);
+  return losing.length >= majorityOf(measured.voterCount) ? measured.leadingMs + timeoutMs : 0;
 }

@@ -5,7 +5,7 @@
 import { hexId } from "../../base/hex-id.ts";
 import type { DiskGuard } from "../quotas/disk-guard.ts";
 import { bestSuccessor, type HandOverParts, handOver } from "../replication/hand-over.ts";
-import { type Fitness, isAvailable, type Timeouts } from "./fitness.ts";
+import { type Fitness, hasFailingWrites, isAvailable, type Timeouts } from "./fitness.ts";
 import type { ProgressMeter } from "./progress-meter.ts";
 import type { ProgressReports } from "./progress-reports.ts";
 
@@ -92,13 +92,15 @@ export class LeadershipPolicy {
     node.raft.resign(successor);
   }
 
-  /** Returns the unfit voters, and also those with a full disk or stalled writes if another one is up to date. */
+  /** Returns the unfit voters, and also those with a full disk or failing writes if another one is up to date. */
   #excluded(isUnfit: Filter): Set<bigint> {
     const { handOver: parts, disks, reports } = this.#parts;
     const { raft } = parts.node;
     const { voters } = raft.configuration;
-    const isDoubtful: Filter = (voter) =>
-      isUnfit(voter) || disks.lacksRoom(voter) || (reports.of(voter)?.stalledMs ?? 0) > 0;
+    const isDoubtful: Filter = (voter) => {
+      const report = reports.of(voter);
+      return isUnfit(voter) || disks.lacksRoom(voter) || (!!report && hasFailingWrites(report));
+    };
     const doubtful = new Set(voters.filter(isDoubtful));
     const hasBetter = raft.matchOf(bestSuccessor(parts, doubtful)) >= raft.commit;
     return hasBetter ? doubtful : new Set(voters.filter(isUnfit));

@@ -17,11 +17,14 @@ import {
 /** Time after which a write is overdue. It exceeds the delay of a timeout, so one lost write causes no handover. */
 const OVERDUE_MS = 1000;
 
+/** Request timeouts without a lost write after which a series of losses has ended. */
+const LOSS_GAP_TIMEOUTS = 8;
+
 export interface ProgressMeterParts {
   readonly timeouts: Timeouts;
   readonly tickMs: number;
   readonly node: RaftNode;
-  readonly queue: Pick<ProposalQueue, "appliedCount" | "appliedInOrderCount" | "oldestAgeMs">;
+  readonly queue: Pick<ProposalQueue, "appliedCount" | "lossCount" | "oldestAgeMs">;
   readonly wal: { syncedIndex(): number };
   /** A snapshot is pending until its index is applied, even while its transfer fails. */
   readonly snapshots: { readonly offeredIndex: number; receivedBytes(): number };
@@ -39,7 +42,7 @@ export interface ProgressMeterParts {
 export class ProgressMeter {
   readonly #parts: ProgressMeterParts;
   /** The counters as of the previous tick. */
-  readonly #seen = { applied: 0, commit: 0, term: 0, writes: 0, inOrder: 0, snapshotBytes: 0 };
+  readonly #seen = { applied: 0, commit: 0, term: 0, writes: 0, losses: 0, snapshotBytes: 0 };
   /** The entry whose commit is being timed, or was timed last. */
   readonly #timed = { index: 0, waitingMs: 0, latestMs: 0 };
   #blockedMs = 0;
@@ -50,6 +53,8 @@ export class ProgressMeter {
   #stalledMs = 0;
   #sinceOverdueMs = 0;
   #sinceSuccessMs = Number.POSITIVE_INFINITY;
+  /** Ages of the first and the latest loss in the current series, or null if there is none. */
+  #losses: { firstMs: number; latestMs: number } | null = null;
   #availableMs = 0;
   #sinceHandoverMs = Number.POSITIVE_INFINITY;
   #handoverCount = 0;
@@ -62,6 +67,7 @@ export class ProgressMeter {
     if (this.#parts.isRestoring()) this.noteLongWork();
     else this.#measureApply();
     this.#measureCommit();
+    this.#measureLosses();
     this.#measureLeadership();
     this.#measureWrites();
     this.#measureAvailability();
@@ -87,11 +93,13 @@ export class ProgressMeter {
   }
 
   report(): ProgressReport {
+    const losses = this.#losses;
     return {
       stalledMs: Math.max(
         this.#sinceOverdueMs === 0 ? this.#stalledMs : 0,
         this.#uncommittedMs >= OVERDUE_MS ? this.#uncommittedMs : 0,
       ),
+      losingMs: losses === null ? 0 : Math.max(0, losses.firstMs - losses.latestMs - OVERDUE_MS),
       sinceSuccessMs: this.#sinceSuccessMs,
       availableMs: this.#availableMs,
       sinceHandoverMs: this.#sinceHandoverMs,
@@ -170,7 +178,7 @@ export class ProgressMeter {
     seen.commit = node.commit();
   }
 
-  /** A stall outlasts the pauses between a client's retries, and writes that overtake a lost one do not end it. */
+  /** A stall outlasts the pauses between a client's retries. */
   #measureWrites(): void {
     const { queue, tickMs, timeouts } = this.#parts;
     const seen = this.#seen;
@@ -178,12 +186,25 @@ export class ProgressMeter {
     this.#sinceOverdueMs = isOverdue ? 0 : this.#sinceOverdueMs + tickMs;
     this.#sinceSuccessMs = queue.appliedCount === seen.writes ? this.#sinceSuccessMs + tickMs : 0;
     const hasEnded =
-      queue.appliedInOrderCount !== seen.inOrder ||
-      this.#sinceOverdueMs >= timeouts.requestTimeoutMs;
+      this.#sinceSuccessMs === 0 || this.#sinceOverdueMs >= timeouts.requestTimeoutMs;
     if (hasEnded) this.#stalledMs = 0;
     else if (isOverdue || this.#stalledMs > 0) this.#stalledMs += tickMs;
     seen.writes = queue.appliedCount;
-    seen.inOrder = queue.appliedInOrderCount;
+  }
+
+  /** The writes that one broken connection or one election loses all time out within a request timeout. */
+  #measureLosses(): void {
+    const { node, queue, tickMs, timeouts } = this.#parts;
+    const losses = this.#losses;
+    if (losses !== null) {
+      losses.firstMs += tickMs;
+      losses.latestMs += tickMs;
+      const isOver = losses.latestMs >= LOSS_GAP_TIMEOUTS * timeouts.requestTimeoutMs;
+      if (isOver || node.term() !== this.#seen.term) this.#losses = null;
+    }
+    if (queue.lossCount === this.#seen.losses) return;
+    this.#seen.losses = queue.lossCount;
+    this.#losses = { firstMs: this.#losses?.firstMs ?? 0, latestMs: 0 };
   }
 
   #measureAvailability(): void {

@@ -6,12 +6,13 @@ import type { Clock } from "../../io/index.ts";
 import type { PeerTransport } from "../../peer/index.ts";
 import type { RaftNode } from "../replication/raft-node.ts";
 import type { PeerRequests } from "../requests/peer-requests.ts";
-import type { ProgressReport } from "./fitness.ts";
+import { hasFailingWrites, type ProgressReport } from "./fitness.ts";
 
 const REQUEST = "progress";
 /** The fields of a report, in the order in which they are sent. */
 const FIELDS = [
   "stalledMs",
+  "losingMs",
   "sinceSuccessMs",
   "availableMs",
   "sinceHandoverMs",
@@ -55,13 +56,13 @@ export class ProgressReports {
     return this.#parts.node.raft.configuration.voters.flatMap((voter) => this.of(voter) ?? []);
   }
 
-  /** A follower tells the leader of its stalled writes, and a leader that knows of a stall asks all voters. */
+  /** A follower tells the leader of its failing writes, and a leader that knows of any asks all voters. */
   tick(): void {
     const { node, transport, clock, electionTimeoutMs, ownReport } = this.#parts;
     const own = ownReport();
-    const isStalled =
-      own.stalledMs > 0 || (node.isLeader() && this.all().some(({ stalledMs }) => stalledMs > 0));
-    if (!isStalled || clock.monotonicMs() < this.#nextMs) return;
+    const isFailing =
+      hasFailingWrites(own) || (node.isLeader() && this.all().some(hasFailingWrites));
+    if (!isFailing || clock.monotonicMs() < this.#nextMs) return;
     this.#nextMs = clock.monotonicMs() + INTERVAL_ELECTIONS * electionTimeoutMs;
     const body = encode(own);
     for (const voter of node.raft.configuration.voters) {

@@ -93,3 +93,18 @@ test("ProposalQueue takes ids that an earlier run did not use", () => {
   expect(Number.isSafeInteger(id)).toBe(true);
   expect(after.take(last)).toBeUndefined();
 });
+
+test.each([
+  ["is applied late", [0, 1], 0],
+  ["is overtaken", [1], 1],
+])("a command that has timed out and %s", (_, order, lossCount) => {
+  const clock = new SimClock();
+  const queue = new ProposalQueue(clock, newTestRandom(), TIMEOUT_MS);
+  const ids = [queue.register(newTestCall())];
+  clock.advance(TIMEOUT_MS + 500);
+  ids.push(queue.register(newTestCall()));
+  // A replay of the log brings the IDs of an earlier run.
+  queue.takeApplied(ids[1] + 2 ** 32);
+  for (const at of order) queue.takeApplied(ids[at]);
+  expect(queue).toMatchObject({ lossCount, appliedCount: 1 });
+});

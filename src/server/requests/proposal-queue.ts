@@ -82,8 +82,10 @@ export class ProposalQueue {
   failedCount = 0;
   /** Number of commands that were applied before their timeout. */
   appliedCount = 0;
-  /** Number of those that were the oldest waiting command. */
-  appliedInOrderCount = 0;
+  /** Number of times that a command was applied although an earlier one had timed out, and never was. */
+  lossCount = 0;
+  /** The latest request that has timed out and may still be applied, or Infinity. */
+  #timedOutId = Number.POSITIVE_INFINITY;
   /** Start time of the waiter that was taken last. */
   takenSinceMs = 0;
 
@@ -145,11 +147,12 @@ export class ProposalQueue {
 
   /** Like `take`, for a command that has been applied. */
   takeApplied(id: number): Waiter | undefined {
-    const isOldest = id === this.#firstId + this.#oldest;
+    if (id >= this.#timedOutId && id < this.#firstId + this.#next) {
+      if (id > this.#timedOutId) this.lossCount++;
+      this.#timedOutId = Number.POSITIVE_INFINITY;
+    }
     const waiter = this.take(id);
-    if (waiter === undefined) return undefined;
-    this.appliedCount++;
-    if (isOldest) this.appliedInOrderCount++;
+    if (waiter !== undefined) this.appliedCount++;
     return waiter;
   }
 
@@ -275,7 +278,8 @@ export class ProposalQueue {
     while (this.#size > 0) {
       const slot = this.#slotOf(this.#oldest);
       if (this.#sinceMs[slot]! > before) break;
-      this.fail(this.#firstId + this.#oldest, this.#timeoutError(this.#sinceMs[slot]!));
+      this.#timedOutId = this.#firstId + this.#oldest;
+      this.fail(this.#timedOutId, this.#timeoutError(this.#sinceMs[slot]!));
     }
   }
 }
