@@ -320,6 +320,8 @@ const FAULTS = {
       follower.spawn(scene.flagsOf(follower));
     },
     cause: /^FOLLOWER is waiting for a snapshot from LEADER\. So far, .* of 1\d MB/,
+    // A starting member does not know who may see /cluster.
+    seenBy: { follower: null },
   },
   "the members are too far apart for their timeouts": {
     proxied: true,
@@ -380,6 +382,7 @@ const FAULTS = {
     },
     cause: /^The disk of m3 is almost full/,
     also: /^m3 is waiting for a snapshot/,
+    seenBy: { follower: null },
   },
   "a member cannot start for lack of space": {
     size: 1,
