@@ -432,7 +432,8 @@ describeLongWithReference("from etcd", () => {
     const { start, rejection, restore, value, snapshot, enableAuth } = fixture;
     await start(1, [], serverCommand("etcd"));
     const root = await enableAuth("etcd");
-    const source = await snapshot(root);
+    // A login counts toward the dial timeout, and etcd hashes the password at its full cost.
+    const source = await snapshot(root, "--dial-timeout=60s");
     await start(1);
     await restore(source, "--with-users");
     expect(await rejection("get", "a")).toContain("user name is empty");
