@@ -6,3 +6,6 @@ export const TEST_MS = 600_000;
 
 /** For one condition: a start, an answer, a line of a log. */
 export const WAIT_MS = 120_000;
+
+/** Flags for `etcdctl` and `cairn ctl`. The dial timeout also limits a login, whose password hash is slow by design. */
+export const CTL_TIMEOUTS = ["--dial-timeout=60s", "--command-timeout=60s"];

@@ -303,7 +303,7 @@ concurrentLongTest("certificates and access", async () => {
   const addRoot = await operator.command(/Anyone who can reach/, "cairn ctl user add");
   await operator.do(`printf 'secret\\nsecret\\n' | ${addRoot}`);
   await operator.do(await operator.command(/Anyone who can reach/, "cairn ctl auth enable"));
-  operator.environment.ETCDCTL_USER = "root:secret";
+  Object.assign(operator.environment, { ETCDCTL_USER: "root:secret", ETCDCTL_DIAL_TIMEOUT: "30s" });
   expect((await operator.report()).findings).toEqual([]);
 });
 

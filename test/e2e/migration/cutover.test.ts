@@ -19,7 +19,7 @@ import {
   startEtcd,
   stateOf,
 } from "../../support/follow-process.ts";
-import { TEST_MS, WAIT_MS } from "../../support/limits.ts";
+import { CTL_TIMEOUTS, TEST_MS, WAIT_MS } from "../../support/limits.ts";
 import { describeLongWithReference } from "../../support/long-test.ts";
 import { referenceProgram } from "../../support/reference.ts";
 import { runProgram } from "../../support/run-program.ts";
@@ -137,7 +137,11 @@ describeLongWithReference("cairn ctl migrate", () => {
           // The way back for readers, as it was told.
           const [, password] = /--user=root:(\w+) auth disable/.exec(done.stdout)!;
           const [etcd] = cluster.members;
-          const control = [referenceProgram("etcdctl"), `--endpoints=${etcd!.endpoint}`];
+          const control = [
+            referenceProgram("etcdctl"),
+            ...CTL_TIMEOUTS,
+            `--endpoints=${etcd!.endpoint}`,
+          ];
           expect((await run([...control, "get", "k/0"])).stderr).toContain("user name is empty");
           await load.stop();
           const open = [...control, `--user=root:${password}`, "auth", "disable"];
@@ -160,6 +164,7 @@ describeLongWithReference("cairn ctl migrate", () => {
         const { cluster, follower } = await follow(1, asUser);
         const control = [
           referenceProgram("etcdctl"),
+          ...CTL_TIMEOUTS,
           `--endpoints=${cluster.members[0]!.endpoint}`,
         ];
         const asRoot = [...control, "--user=root:secret"];
@@ -214,7 +219,11 @@ describeLongWithReference("cairn ctl migrate", () => {
         expect(done.stdout).toContain("etcdctl --user=root user grant-role alice reader");
         const before = await run([...control, "--user=alice:pw", "get", "a"]);
         expect(before.stderr).toContain("permission denied");
-        const own = [referenceProgram("etcdctl"), `--endpoints=${follower.endpoint}`];
+        const own = [
+          referenceProgram("etcdctl"),
+          ...CTL_TIMEOUTS,
+          `--endpoints=${follower.endpoint}`,
+        ];
         expect(await ok([...own, "--user=alice:pw", "get", "a"])).toBe("a\n1\n");
         const denied = await run([...own, "--user=alice:pw", "put", "a", "2"]);
         expect(denied.stderr).toContain("permission denied");

@@ -13,7 +13,7 @@ import type { JsonObject } from "../../conformance/differential/plain.ts";
 import { okOf } from "../../conformance/differential/side.ts";
 import { cairnCommand, cairnExists } from "../../support/cairn-command.ts";
 import { fill, filledRevisions, visible } from "../../support/filled-store.ts";
-import { TEST_MS } from "../../support/limits.ts";
+import { CTL_TIMEOUTS, TEST_MS } from "../../support/limits.ts";
 import { longTest } from "../../support/long-test.ts";
 import {
   describeWithReference,
@@ -34,12 +34,7 @@ const writers = 4;
 const expiryPollMs = 1000;
 
 function etcdctl(member: Member, ...args: string[]): string {
-  const command = [
-    referenceProgram("etcdctl"),
-    `--endpoints=${member.endpoint}`,
-    "--command-timeout=60s",
-    "--dial-timeout=60s",
-  ];
+  const command = [referenceProgram("etcdctl"), `--endpoints=${member.endpoint}`, ...CTL_TIMEOUTS];
   const done = Bun.spawnSync([...command, ...args], { env: { PATH: process.env.PATH ?? "" } });
   if (done.exitCode !== 0) throw new Error(`etcdctl ${args.join(" ")}: ${done.stderr}`);
   return done.stdout.toString();

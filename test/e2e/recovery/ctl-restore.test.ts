@@ -16,7 +16,7 @@ import { checkSameState } from "../../support/cluster/cluster-checks.ts";
 import { ClusterProcesses } from "../../support/cluster/cluster-processes.ts";
 import { send } from "../../support/cluster/live-restore.ts";
 import { ManagedCluster } from "../../support/cluster/managed-cluster.ts";
-import { WAIT_MS } from "../../support/limits.ts";
+import { CTL_TIMEOUTS, WAIT_MS } from "../../support/limits.ts";
 import {
   concurrentLongTest,
   describeLongWithReference,
@@ -58,7 +58,7 @@ function createFixture() {
 
   const endpoint = () => cluster.members.find(({ isRunning }) => isRunning)!.endpoint;
   const tryCtl = (...words: string[]) =>
-    run("ctl", `--endpoints=${endpoint()}`, "--command-timeout=60s", ...words);
+    run("ctl", `--endpoints=${endpoint()}`, ...CTL_TIMEOUTS, ...words);
 
   async function ctl(...words: string[]): Promise<string> {
     const { code, stdout, stderr } = await tryCtl(...words);
@@ -68,7 +68,7 @@ function createFixture() {
 
   async function rejection(...words: string[]): Promise<string> {
     const { code, stderr } = await tryCtl(...words);
-    expect(code).toBe(1);
+    expect(code, stderr).toBe(1);
     return stderr;
   }
 

@@ -12,7 +12,7 @@ import type { JsonObject } from "../../conformance/differential/plain.ts";
 import { okOf } from "../../conformance/differential/side.ts";
 import { cairnCommand, cairnExists } from "../../support/cairn-command.ts";
 import { fill, filledRevisions, visible } from "../../support/filled-store.ts";
-import { TEST_MS } from "../../support/limits.ts";
+import { CTL_TIMEOUTS, TEST_MS } from "../../support/limits.ts";
 import { describeLongWithReference } from "../../support/long-test.ts";
 import { referenceProgram, repositoryDirectory } from "../../support/reference.ts";
 import {
@@ -51,7 +51,12 @@ describeLongWithReference("snapshots restored by cairn", () => {
   });
 
   function etcdctl(member: Member, ...args: string[]): string {
-    return run([referenceProgram("etcdctl"), `--endpoints=${member.endpoint}`, ...args]);
+    return run([
+      referenceProgram("etcdctl"),
+      `--endpoints=${member.endpoint}`,
+      ...CTL_TIMEOUTS,
+      ...args,
+    ]);
   }
 
   /** A snapshot of a member with content, users and an alarm, and what its clients saw. */

@@ -10,7 +10,7 @@ import { GrpcClient, method } from "../../conformance/differential/grpc-client.t
 import type { JsonObject } from "../../conformance/differential/plain.ts";
 import { okOf, Side } from "../../conformance/differential/side.ts";
 import { cairnCommand } from "../../support/cairn-command.ts";
-import { TEST_MS } from "../../support/limits.ts";
+import { CTL_TIMEOUTS, TEST_MS } from "../../support/limits.ts";
 import { describeWithReference, referenceProgram } from "../../support/reference.ts";
 import {
   freePort,
@@ -85,7 +85,7 @@ describeWithReference("users and roles in snapshots", () => {
       const expected = await seenIn(source.endpoint);
 
       const file = join(directory, `${from}.db`);
-      const access = [`--endpoints=${source.endpoint}`, "--user=root:root"];
+      const access = [`--endpoints=${source.endpoint}`, "--user=root:root", ...CTL_TIMEOUTS];
       await run([referenceProgram("etcdctl"), ...access, "snapshot", "save", file]);
       const ports = { client: await freePort(), peer: await freePort() };
       const peer = `http://127.0.0.1:${ports.peer}`;
