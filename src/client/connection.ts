@@ -18,7 +18,8 @@ import { newBackoff, RETRY_DELAY_MS_MAX } from "./retry.ts";
 const READING = "error reading from server: ";
 /** In TLS 1.3, a server checks the certificate after the client's handshake, and may close without an alert. */
 const SILENT_CLOSE = /EOF|reset by peer|EPIPE/;
-const CERTIFICATE_HINT = " (the client certificate may be missing, expired or not trusted)";
+const CERTIFICATE_HINT =
+  " (the member may be starting, or the client certificate may be missing, expired or not trusted)";
 /** Delay before a connection that no call waits for is dialed again. */
 const BACKGROUND_DIAL_MS = 250;
 
