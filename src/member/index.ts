@@ -1,7 +1,5 @@
 export { FENCE_ALARMS } from "./archive/lift-fence.ts";
 export { startProblems } from "./check-start.ts";
-export { writeText, writeTextFile } from "./data/json-file.ts";
-export { readMarkers, setMarker } from "./data/markers.ts";
 export type { FindPeers, PeerSide } from "./network/peer-side.ts";
 export { sendExitNotice } from "./overview/exit-notices.ts";
 export type { MemberHost, RunningMember } from "./running-member.ts";

@@ -12,7 +12,8 @@ import {
 } from "../io/bun/index.ts";
 import type { RootLogger } from "../io/bun/log/index.ts";
 import { MemoryDisk } from "../io/index.ts";
-import type { MemberOptions, RemoteCluster } from "../server/index.ts";
+import type { MemberOptions } from "../server/index.ts";
+import type { RemoteCluster } from "../storage/index.ts";
 import type { TlsFiles } from "../tls/index.ts";
 import { hasLog, ownInitialUrls } from "./cluster/initial-cluster.ts";
 import { auditOf } from "./monitoring/audit-of.ts";

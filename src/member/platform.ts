@@ -5,7 +5,8 @@
 import type { Corruption } from "../database/index.ts";
 import type { Clock, Disk, DiskError } from "../io/index.ts";
 import type { PeerState } from "../self-managed/index.ts";
-import type { Member, MemberOptions, RemoteCluster } from "../server/index.ts";
+import type { Member, MemberOptions } from "../server/index.ts";
+import type { RemoteCluster } from "../storage/index.ts";
 import type { OpenedArchive } from "./archive/open-archive.ts";
 import type { MemberListener } from "./network/listeners.ts";
 import type { PeerSide } from "./network/peer-side.ts";

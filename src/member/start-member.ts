@@ -4,13 +4,8 @@ import { endsWithClients, isOpened } from "../base/embedding.ts";
 import { memberPaths } from "../base/member-paths.ts";
 import type { RootLogger } from "../io/bun/log/index.ts";
 import { type DiskError, isNoSpace } from "../io/index.ts";
-import {
-  Member,
-  type MemberEdge,
-  type MemberOptions,
-  StartProblem,
-  waitForDatabase,
-} from "../server/index.ts";
+import { Member, type MemberEdge, type MemberOptions } from "../server/index.ts";
+import { clearMarker, readMarkers, StartProblem, waitForDatabase } from "../storage/index.ts";
 import type { MemberArchive } from "./archive/archive-member.ts";
 import { unmarkArchived } from "./archive/backlog-file.ts";
 import { stopWhenIdle } from "./archive/idle-exit.ts";
@@ -18,7 +13,6 @@ import { liftFence } from "./archive/lift-fence.ts";
 import { warnIfArchiveIsOmitted } from "./archive/outdated-archive.ts";
 import { continueLeases } from "./data/continue-leases.ts";
 import { PlannedStart } from "./data/follow-plan.ts";
-import { clearMarker, readMarkers } from "./data/markers.ts";
 import { recordRun } from "./data/record-run.ts";
 import type { MemberListener } from "./network/listeners.ts";
 import type { Environment } from "./platform.ts";

@@ -2,12 +2,12 @@
 import { BunClock, BunDisk, openFilesMax } from "../io/bun/index.ts";
 import type { RootLogger } from "../io/bun/log/index.ts";
 import type { Disk, LogFields } from "../io/index.ts";
-import { StartProblem } from "../server/index.ts";
+import { StartProblem } from "../storage/index.ts";
+import { lockOutEtcd, prepareDataDirectory } from "../storage/system/index.ts";
 import { initialPeerProblem } from "./cluster/initial-cluster.ts";
 import { withDiscoveredMembers } from "./cluster/prepare-cluster.ts";
 import { fetchMemberList } from "./cluster/remote-cluster.ts";
 import { retryingLookup } from "./cluster/resolved-url.ts";
-import { lockOutEtcd, prepareDataDirectory } from "./data/data-directory.ts";
 import { openTracing } from "./monitoring/open-tracing.ts";
 import { startFields } from "./monitoring/start-fields.ts";
 import { membersOfCairn } from "./network/cairn-peers.ts";
@@ -160,9 +160,9 @@ async function checkStart(
   unlessProblem(await initialPeerProblem(config, retryingLookup(new BunClock(), log)));
   unlessProblem(await checkBinds(config, sockets.length));
   if (config["in-memory"]) return;
-  unlessProblem(
-    prepareDataDirectory(disk, config["data-dir"], log, config["initial-cluster-state"]),
-  );
+  const state = config["initial-cluster-state"];
+  const problem = prepareDataDirectory(disk, config["data-dir"], log, state);
+  if (problem !== null) throw problem;
 }
 
 function unlessProblem<T>(result: T | ConfigProblem): T {

@@ -11,6 +11,7 @@ import {
   layers,
   openFolders,
   serverFolders,
+  storageFolders,
 } from "./layers.ts";
 import { isTestSupport, sourceFiles } from "./source-files.ts";
 import { codeOf, type ImportOf, importsOf } from "./source-text.ts";
@@ -79,6 +80,7 @@ test("folders import only lower folders", () => {
 
 test.each([
   ["server", serverFolders],
+  ["storage", storageFolders],
   ["archive", archiveFolders],
 ])("folders of the %s import only from those above them in their list", (name, folders) => {
   const place = (path: string) => {
@@ -115,7 +117,7 @@ test("packages and platform modules only where the table has them", () => {
 test("the platform of io is only named by the composition roots", () => {
   const wrong = product.filter((each) => {
     const isPlatform = targetOf(each)?.startsWith("src/io/bun/") ?? false;
-    return isPlatform && !/^src\/(cli|member|io\/bun)\//.test(each.path);
+    return isPlatform && !/^src\/(cli|member|storage\/system|io\/bun)\//.test(each.path);
   });
   expect(wrong.map(at)).toEqual([]);
 });

@@ -24,6 +24,7 @@ const state = ["mvcc", "state/lease", "state/auth", "state/cluster", ...replicat
 const below = [
   ...["io", "io/dns", "raft", "wal", "bbolt", "api/http2", "state/machine", "migrate", "peer"],
   "archive",
+  "storage",
   "self-managed",
   ...state,
 ];
@@ -54,8 +55,14 @@ export const layers: Readonly<Record<string, Layer>> = {
     [],
     ["raft", "wal"],
   ),
+  storage: layer(
+    ["io", "raft", "wal", "bbolt", "state/machine", "migrate", "peer", ...state],
+    ["zod/mini"],
+    ["self-managed"],
+  ),
   server: layer(
     [
+      "storage",
       "io",
       "raft",
       "wal",
@@ -108,9 +115,7 @@ export const layers: Readonly<Record<string, Layer>> = {
 export const serverFolders: readonly string[] = [
   "background",
   "memory",
-  "install",
   "snapshots",
-  "start",
   "methods",
   "access",
   "replication",
@@ -129,6 +134,16 @@ export const serverFolders: readonly string[] = [
   "corruption",
   "restore",
   "wiring",
+];
+
+/** The folders inside src/storage: each imports only from those above it. */
+export const storageFolders: readonly string[] = [
+  "layout",
+  "locks",
+  "install",
+  "start",
+  "system",
+  "offline",
 ];
 
 /** The folders inside src/archive: each imports only from those above it. */
@@ -163,6 +178,8 @@ export const innerDoors: ReadonlySet<string> = new Set([
   "src/member/cluster/index.ts",
   "src/member/settings/index.ts",
   "src/mvcc/watch/index.ts",
+  "src/storage/offline/index.ts",
+  "src/storage/system/index.ts",
   "src/transfer/etcd/index.ts",
 ]);
 
@@ -213,6 +230,11 @@ export const exceptions: readonly Exception[] = [
     path: /^src\/member\/(?!tracing\/)/,
     imports: /^node:(fs|net|os|path)$/,
     reason: "a start looks at directories, free ports and the machine",
+  },
+  {
+    path: /^src\/storage\/system\//,
+    imports: /^node:(fs|path)$/,
+    reason: "the disk port does not show the inodes, times and permissions that these checks need",
   },
   {
     path: /^src\/http\/listener\//,

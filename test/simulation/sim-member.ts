@@ -6,8 +6,9 @@
 import { budget } from "../../src/base/budget.ts";
 import { silentLogger } from "../../src/io/index.ts";
 import type { Config } from "../../src/member/settings/index.ts";
-import type { MemberOptions, RemoteCluster } from "../../src/server/index.ts";
-import { Member, StartProblem } from "../../src/server/index.ts";
+import type { MemberOptions } from "../../src/server/index.ts";
+import { Member } from "../../src/server/index.ts";
+import { type RemoteCluster, StartProblem } from "../../src/storage/index.ts";
 import { forbidDivergence } from "./forbid-divergence.ts";
 import type { MemberOracles } from "./member-oracles.ts";
 import { DEFAULT_FLAGS, optionsOfFlags, type RandomSettings } from "./random-settings.ts";

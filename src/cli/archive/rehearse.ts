@@ -7,10 +7,10 @@ import { budget } from "../../base/budget.ts";
 import { BunDisk, waitForFreedSpace } from "../../io/bun/index.ts";
 import { type Clock, pause } from "../../io/index.ts";
 import { type KeyValueHash, KeyValueHashTask } from "../../mvcc/index.ts";
+import { handleSignals } from "../../storage/offline/index.ts";
 import { badArguments, ExitCode, ExitError, type FlagSet } from "../args/index.ts";
 import { openFileStore } from "../util/database/file-store.ts";
 import { momentOf } from "../util/restore/moment-of.ts";
-import { handleSignals } from "../util/restore/unfinished-output.ts";
 import type { ArchiveContext } from "./context.ts";
 import { withScratchDirectory } from "./scratch-directory.ts";
 

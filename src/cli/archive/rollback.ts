@@ -2,9 +2,9 @@
 import { join } from "node:path";
 import { type ArchiveFiles, type Instance, rollBack } from "../../archive/index.ts";
 import { BunDisk } from "../../io/bun/index.ts";
+import { handleSignals } from "../../storage/offline/index.ts";
 import { badArguments, type FlagSet } from "../args/index.ts";
 import { momentOf } from "../util/restore/moment-of.ts";
-import { handleSignals } from "../util/restore/unfinished-output.ts";
 import type { ArchiveContext } from "./context.ts";
 import { withScratchDirectory } from "./scratch-directory.ts";
 

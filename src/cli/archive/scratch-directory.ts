@@ -2,7 +2,7 @@
 import type { BunDisk } from "../../io/bun/index.ts";
 import { badArguments, type FlagSet } from "../args/index.ts";
 import { makeTemporaryDirectory } from "../temporary-directory.ts";
-import { removeUnlessFinished } from "../util/restore/unfinished-output.ts";
+import { removeUnlessFinished } from "../util/interruptions.ts";
 
 const ADVICE = "use --directory to choose another location";
 

@@ -4,7 +4,7 @@
  * last one is the outcome.
  */
 import { existsSync, rmSync } from "node:fs";
-import { StartProblem } from "../../server/index.ts";
+import { StartProblem } from "../../storage/index.ts";
 import { type Migration, MigrationRefusal, type Say } from "./migration.ts";
 
 /** Longest socket path that all platforms allow. */

@@ -8,8 +8,8 @@ import { EtcdError } from "../../api/index.ts";
 import { utf8, utf8Text } from "../../base/bytes.ts";
 import { BunDisk } from "../../io/bun/index.ts";
 import type { Disk, Logger } from "../../io/index.ts";
-import { StartProblem } from "../../server/index.ts";
 import { hexId } from "../../state/cluster/index.ts";
+import { StartProblem } from "../../storage/index.ts";
 import type { SourceCluster } from "./source-cluster.ts";
 
 export interface LeaveNote {

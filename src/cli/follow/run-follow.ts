@@ -1,12 +1,13 @@
 /** `cairn follow`: runs a member that joins an etcd cluster as a learner. */
-import { BunClock, BunRandom } from "../../io/bun/index.ts";
+import { BunClock, BunDisk, BunRandom } from "../../io/bun/index.ts";
 import type { RootLogger } from "../../io/bun/log/index.ts";
 import { hasLog } from "../../member/cluster/index.ts";
-import { type PeerSide, readMarkers, setMarker } from "../../member/index.ts";
+import type { PeerSide } from "../../member/index.ts";
 import type { Config } from "../../member/settings/index.ts";
 import { EtcdTransport, Identity } from "../../migrate/follow/index.ts";
 import { dialWith } from "../../peer/index.ts";
-import { type MemberEdge, type MemberOptions, StartProblem } from "../../server/index.ts";
+import type { MemberEdge, MemberOptions } from "../../server/index.ts";
+import { readMarkers, StartProblem, setMarker } from "../../storage/index.ts";
 import type { CertificateReload } from "../../tls/index.ts";
 import { withManualPaths } from "../manual-path.ts";
 import { EXIT_FAILED, EXIT_OK, failStart } from "../member/refuse.ts";
@@ -31,7 +32,7 @@ export async function runFollow(args: readonly string[]): Promise<number> {
   const settings = await readSettings(given.rest);
   if (typeof settings === "number") return settings;
   const { config, log } = settings;
-  if (readMarkers(config["data-dir"]).isCutOver) {
+  if (readMarkers(config["data-dir"], new BunDisk()).isCutOver) {
     log.warn(
       "this member has already completed its cutover from etcd; " +
         "start it with `cairn server` from now on",
@@ -65,7 +66,7 @@ async function finishLeaving(
     log.info(
       "this member had already left etcd with all the data, and is now an independent cluster",
     );
-    setMarker(dataDirectory, "isCutOver");
+    setMarker(dataDirectory, "isCutOver", new BunDisk());
     source.close();
   }
   removeLeaveNote(dataDirectory);
@@ -80,14 +81,14 @@ async function membersOfEtcd(
 ): Promise<PeerSide> {
   const dataDirectory = config["data-dir"];
   const isRestart = hasLog(config["wal-dir"]);
-  if (isRestart && !readMarkers(dataDirectory).followsEtcd) {
+  if (isRestart && !readMarkers(dataDirectory, new BunDisk()).followsEtcd) {
     throw new StartProblem(
       `${dataDirectory} belongs to a regular cairn member, not to a ` +
         "`cairn follow` member; use an empty data directory",
     );
   }
   const joined = isRestart ? undefined : await source.join(config["initial-advertise-peer-urls"]);
-  if (!isRestart) setMarker(dataDirectory, "followsEtcd");
+  if (!isRestart) setMarker(dataDirectory, "followsEtcd", new BunDisk());
   const transport = new EtcdTransport({
     clock: new BunClock(),
     logger: log.named("follow"),
@@ -135,7 +136,7 @@ async function membersOfEtcd(
         noteLeaving: (revision) => {
           writeLeaveNote(dataDirectory, { memberId: member.memberId, revision });
         },
-        noteLeft: () => setMarker(dataDirectory, "isCutOver"),
+        noteLeft: () => setMarker(dataDirectory, "isCutOver", new BunDisk()),
         end,
         goAlone: () => goAlone(member).catch((error: Error) => end(error.message)),
       });

@@ -17,8 +17,8 @@ import { Client, type ClientOptions } from "../../client/index.ts";
 import { BunRandom } from "../../io/bun/index.ts";
 import { type Clock, pause } from "../../io/index.ts";
 import { FENCE_ALARMS } from "../../member/index.ts";
-import { type RemoteCluster, StartProblem } from "../../server/index.ts";
 import { hexId, type Member } from "../../state/cluster/index.ts";
+import { type RemoteCluster, StartProblem } from "../../storage/index.ts";
 import { refuseReads } from "./refuse-reads.ts";
 
 const CALL = { timeoutMs: 5000 };

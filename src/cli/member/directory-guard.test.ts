@@ -5,7 +5,7 @@ import { RESTART_VARIABLE } from "../../base/embedding.ts";
 import { memberPaths } from "../../base/member-paths.ts";
 import { BunDisk } from "../../io/bun/index.ts";
 import { silentLogger } from "../../io/index.ts";
-import { lockOutEtcd, prepareDataDirectory } from "../../member/data/data-directory.ts";
+import { lockOutEtcd, prepareDataDirectory } from "../../storage/system/data-directory.ts";
 import { DirectoryGuard } from "./directory-guard.ts";
 
 const cleanups = [];

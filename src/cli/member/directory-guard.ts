@@ -2,12 +2,12 @@
 import { existsSync } from "node:fs";
 import { RESTART_VARIABLE, TOOL_VARIABLE } from "../../base/embedding.ts";
 import { memberPaths, OWNER_FILE } from "../../base/member-paths.ts";
-import { BunClock, OwnerRecord, type WriteObserver } from "../../io/bun/index.ts";
+import { BunClock, type WriteObserver } from "../../io/bun/index.ts";
 import type { RootLogger } from "../../io/bun/log/index.ts";
 import { poll } from "../../io/index.ts";
 import type { Config } from "../../member/settings/index.ts";
+import { EssentialFiles, OwnerRecord } from "../../storage/system/index.ts";
 import { logLockPath } from "../../wal/index.ts";
-import { EssentialFiles } from "./essential-files.ts";
 import { hasProgram, hasProgramExited } from "./program-signals.ts";
 import { EXIT_FAILED, EXIT_OK } from "./refuse.ts";
 

@@ -9,12 +9,7 @@ import {
   RESTART_VARIABLE,
 } from "../../base/embedding.ts";
 import { NewerFormat } from "../../base/newer-format.ts";
-import {
-  discardCompiledCode,
-  type OwnerRecord,
-  shareOfThreads,
-  type WriteObserver,
-} from "../../io/bun/index.ts";
+import { discardCompiledCode, shareOfThreads, type WriteObserver } from "../../io/bun/index.ts";
 import type { RootLogger } from "../../io/bun/log/index.ts";
 import { hostLookups } from "../../io/dns/index.ts";
 import { DiskError } from "../../io/index.ts";
@@ -29,7 +24,8 @@ import {
   warmUpDatabase,
 } from "../../member/index.ts";
 import type { Config } from "../../member/settings/index.ts";
-import { DamagedFiles, RemovedMember, StartProblem } from "../../server/index.ts";
+import { DamagedFiles, RemovedMember, StartProblem } from "../../storage/index.ts";
+import type { OwnerRecord } from "../../storage/system/index.ts";
 import { TlsConfigError } from "../../tls/index.ts";
 import { ownProgram } from "../own-program.ts";
 import { DAMAGED_DATA, dieOfFaults, dieOfQuit, isDamage } from "./die-of-faults.ts";

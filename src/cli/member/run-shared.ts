@@ -12,18 +12,18 @@ import { createServer } from "node:net";
 import { basename, dirname, join } from "node:path";
 import { CONTROL_SUFFIX, ENDPOINT_FILE, TOOL_VARIABLE } from "../../base/embedding.ts";
 import { memberPaths } from "../../base/member-paths.ts";
-import { BunClock, BunDisk, type OwnerRecord } from "../../io/bun/index.ts";
+import { BunClock, BunDisk } from "../../io/bun/index.ts";
 import type { RootLogger } from "../../io/bun/log/index.ts";
 import { DiskError, poll } from "../../io/index.ts";
-import { type RunningMember, writeText, writeTextFile } from "../../member/index.ts";
+import type { RunningMember } from "../../member/index.ts";
 import type { Config } from "../../member/settings/index.ts";
+import { writeText, writeTextFile } from "../../storage/index.ts";
+import { LogLockWatch, type OwnerRecord, UnattendedFiles } from "../../storage/system/index.ts";
 import { logLockPath } from "../../wal/index.ts";
 import { AttachedPrograms } from "./attached-programs.ts";
-import { LogLockWatch } from "./log-lock-watch.ts";
 import { delaySignals, hasProgram, hasProgramExited } from "./program-signals.ts";
 import { EXIT_FAILED, EXIT_OK } from "./refuse.ts";
 import { runMember } from "./run-member.ts";
-import { UnattendedFiles } from "./unattended-files.ts";
 
 /** Time between two checks that the data directory and the sockets are still in place. */
 const CHECK_MS = 100;

@@ -5,7 +5,7 @@ import { withoutEndSlash } from "../../base/directory-path.ts";
 import { memberPaths } from "../../base/member-paths.ts";
 import { DiskError } from "../../io/index.ts";
 import { ASIDE_ENDING, isEtcdLog } from "../../migrate/index.ts";
-import { takeoverPlaces } from "../../server/index.ts";
+import { takeoverPlaces } from "../../storage/index.ts";
 import { type Command, ExitCode, ExitError, type FlagSet, stringFlag } from "../args/index.ts";
 import type { UtilityContext } from "./context.ts";
 

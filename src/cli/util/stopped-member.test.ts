@@ -2,12 +2,13 @@ import { afterAll, expect, spyOn, test } from "bun:test";
 import * as fs from "node:fs";
 import { tmpdir } from "node:os";
 import { memberPaths } from "../../base/member-paths.ts";
-import { BunDisk, OwnerRecord } from "../../io/bun/index.ts";
+import { BunDisk } from "../../io/bun/index.ts";
 import { silentLogger } from "../../io/index.ts";
 import { SimClock } from "../../io/testing/sim-clock.ts";
-import { prepareDataDirectory } from "../../member/data/data-directory.ts";
 import { MemberWorld } from "../../server/testing/member-world.ts";
-import { UnfinishedOutput } from "./restore/unfinished-output.ts";
+import { UnfinishedOutput } from "../../storage/offline/unfinished-output.ts";
+import { prepareDataDirectory } from "../../storage/system/data-directory.ts";
+import { OwnerRecord } from "../../storage/system/index.ts";
 import { runUtility } from "./run-utility.ts";
 import { takeStoppedMember } from "./stopped-member.ts";
 

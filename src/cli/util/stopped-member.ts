@@ -1,11 +1,12 @@
 /** Gives a command the files of a stopped member, and keeps members and other commands away from them meanwhile. */
 import { dataDirectoryOf, otherOwnerMessage } from "../../base/member-paths.ts";
-import { BunDisk, OwnerRecord } from "../../io/bun/index.ts";
+import { BunDisk } from "../../io/bun/index.ts";
 import { type Disk, DiskError, type DiskFile } from "../../io/index.ts";
-import { type Conflict, takeDataDirectory } from "../../server/index.ts";
+import { type Conflict, takeDataDirectory } from "../../storage/index.ts";
+import { RepairProblem } from "../../storage/offline/index.ts";
+import { OwnerRecord } from "../../storage/system/index.ts";
 import { ExitCode, ExitError } from "../args/index.ts";
 import type { UtilityContext } from "./context.ts";
-import { RepairProblem } from "./repair/repair-problem.ts";
 
 export interface ToolContext extends Pick<UtilityContext, "disk" | "clock" | "io"> {
   /** What to do about a running member, if there is a better way than stopping it. */

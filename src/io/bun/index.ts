@@ -9,7 +9,6 @@ export { KeyFileSigner } from "./key-file-signer.ts";
 export { KeyList, keySourceOf } from "./key-list.ts";
 export { libc } from "./libc.ts";
 export { mountIdentityOf } from "./mount-identity.ts";
-export { OwnerRecord } from "./owner-record.ts";
 export { platformFiles } from "./platform/own-platform.ts";
 export { openFilesMax, processSample, RUNTIME } from "./process-sample.ts";
 export { SIGNING_METHODS } from "./signing-keys.ts";

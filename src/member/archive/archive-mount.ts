@@ -5,7 +5,7 @@
 import * as z from "zod/mini";
 import { directoryOfUrl, findMountPoint, isAddedMount } from "../../io/bun/index.ts";
 import type { MemberOptions } from "../../server/index.ts";
-import { readJsonFile, writeJsonFile } from "../data/json-file.ts";
+import { readJsonFile, writeJsonFile } from "../../storage/index.ts";
 import type { RunningMember } from "../running-member.ts";
 
 const FILE = "archive-mount.json";

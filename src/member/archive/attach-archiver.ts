@@ -5,7 +5,7 @@ import { type Disk, pause } from "../../io/index.ts";
 import { ForkedHistory } from "../../raft/index.ts";
 import type { StateFeed } from "../../server/index.ts";
 import { hexId } from "../../state/cluster/index.ts";
-import { clearMarker, readMarkers, setMarker } from "../data/markers.ts";
+import { clearMarker, readMarkers, setMarker } from "../../storage/index.ts";
 import type { ArchivedStart } from "../data/take-over.ts";
 import { readEpoch, writeEpoch, writeEpochInBackground } from "./epoch-file.ts";
 import { flushArchive } from "./flush-archive.ts";

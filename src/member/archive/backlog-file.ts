@@ -4,8 +4,8 @@
  */
 import * as z from "zod/mini";
 import { DiskError } from "../../io/index.ts";
-import { hasSegments, type MemberOptions } from "../../server/index.ts";
-import { readJsonFile, removeFile, writeJsonFile } from "../data/json-file.ts";
+import type { MemberOptions } from "../../server/index.ts";
+import { hasSegments, readJsonFile, removeFile, writeJsonFile } from "../../storage/index.ts";
 
 const FILE = "archive-complete.json";
 const STORED = z.object({ url: z.string() });

@@ -4,7 +4,7 @@
  */
 import * as z from "zod/mini";
 import type { Disk } from "../../io/index.ts";
-import { readJsonFile, writeJsonFile, writeJsonFileInBackground } from "../data/json-file.ts";
+import { readJsonFile, writeJsonFile, writeJsonFileInBackground } from "../../storage/index.ts";
 
 export const EPOCH_FILE = "archive.json";
 

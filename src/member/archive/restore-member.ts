@@ -20,16 +20,16 @@ import { REPLACED_MEMBER } from "../../base/member-paths.ts";
 import { DatabaseImage } from "../../database/index.ts";
 import { ObjectStoreError } from "../../io/index.ts";
 import type { Identity } from "../../self-managed/index.ts";
+import type { EarlierState, MemberOptions } from "../../server/index.ts";
 import {
   continueLog,
-  type EarlierState,
   hasSegments,
-  type MemberOptions,
+  moveMemberAside,
+  moveMemberIn,
   StartProblem,
   storedMembersOf,
   wakingEntries,
-} from "../../server/index.ts";
-import { moveMemberAside, moveMemberIn } from "../data/move-member.ts";
+} from "../../storage/index.ts";
 import { writeEpoch } from "./epoch-file.ts";
 
 const UNFINISHED = "restore.partial";

@@ -1,7 +1,7 @@
 /** Keeps the name of the record of a clean stop, which the member must withdraw before it takes part again. */
 import * as z from "zod/mini";
 import type { MemberOptions } from "../../server/index.ts";
-import { readJsonFile, removeFile, writeJsonFile } from "../data/json-file.ts";
+import { readJsonFile, removeFile, writeJsonFile } from "../../storage/index.ts";
 
 export const STOP_FILE = "stopped.json";
 /** `url` is that of the archive. Releases before 0.5.0 did not store it. */

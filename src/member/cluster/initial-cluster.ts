@@ -6,8 +6,8 @@
 import { existsSync, readdirSync } from "node:fs";
 import { goQuoteList } from "../../base/go-quote-text.ts";
 import { BunDisk } from "../../io/bun/index.ts";
-import { takeoverPlaces } from "../../server/index.ts";
 import { initialClusterText, parseInitialCluster } from "../../state/cluster/index.ts";
+import { takeoverPlaces } from "../../storage/index.ts";
 import { ConfigProblem } from "../settings/config-problem.ts";
 import type { Config } from "../settings/flag-table.ts";
 import { parseFlagUrl } from "../settings/urls.ts";

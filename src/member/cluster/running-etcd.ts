@@ -7,8 +7,8 @@
 import { BunClock } from "../../io/bun/index.ts";
 import { type Clock, type Logger, pause } from "../../io/index.ts";
 import { fetchPeerPage } from "../../peer/index.ts";
-import { type EtcdCluster, type EtcdMember, StartProblem } from "../../server/index.ts";
 import type { Member } from "../../state/cluster/index.ts";
+import { type EtcdCluster, type EtcdMember, StartProblem } from "../../storage/index.ts";
 import { tlsFilesOf } from "../options-of-config.ts";
 import type { Config } from "../settings/flag-table.ts";
 import { startupTimeoutMs } from "./peer-timeouts.ts";

@@ -22,10 +22,10 @@ import { ENTRY_COMMAND } from "../../base/entry-kind.ts";
 import { memberPaths } from "../../base/member-paths.ts";
 import { attempt } from "../../io/index.ts";
 import type { Entry } from "../../raft/index.ts";
-import { checkSpace, fetchedPath, type MemberOptions, StartProblem } from "../../server/index.ts";
+import type { MemberOptions } from "../../server/index.ts";
+import { checkSpace, fetchedPath, readMarkers, StartProblem } from "../../storage/index.ts";
 import { LogReader, verifyLog } from "../../wal/index.ts";
 import { readEpoch } from "../archive/epoch-file.ts";
-import { readMarkers } from "./markers.ts";
 
 const NO_TIMELINE = "it has no timeline of this member";
 

@@ -1,14 +1,14 @@
 /** The loop of every start: it lets `plan-start.ts` decide, reads the requested facts, and carries the actions out. */
 import { isCorruption } from "../../database/index.ts";
+import type { MemberOptions } from "../../server/index.ts";
 import {
   type EtcdCluster,
   hasEtcdFiles,
   hasSegments,
-  type MemberOptions,
   RemovedMember,
   StartProblem,
   takeOverEtcd,
-} from "../../server/index.ts";
+} from "../../storage/index.ts";
 import type { Ending } from "../running-member.ts";
 import type { Entered, Entrance } from "../self-managed/enter-cluster.ts";
 import { type LocalFacts, planStart, type StartFacts, type StartPlan } from "./plan-start.ts";

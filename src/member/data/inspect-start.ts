@@ -25,13 +25,13 @@ import { memberPaths } from "../../base/member-paths.ts";
 import { DatabaseImage } from "../../database/index.ts";
 import { ObjectStoreError } from "../../io/index.ts";
 import { ENTRY_MEMBERSHIP, type Entry } from "../../raft/index.ts";
-import { type MemberOptions, storedMembersOf } from "../../server/index.ts";
+import type { MemberOptions } from "../../server/index.ts";
 import { initialClusterOf, parseInitialCluster } from "../../state/cluster/index.ts";
+import { readMarkers, storedMembersOf } from "../../storage/index.ts";
 import { LogReader } from "../../wal/index.ts";
 import { compareLog } from "../archive/compare-log.ts";
 import { readEpoch } from "../archive/epoch-file.ts";
 import { readStopFile } from "../archive/stop-file.ts";
-import { readMarkers } from "./markers.ts";
 import type {
   ArchiveFact,
   ArchiveFacts,

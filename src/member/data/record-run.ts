@@ -2,7 +2,7 @@ import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { formatRuns, parseRuns, RUNS_FILE } from "../../base/member-runs.ts";
 import type { Member } from "../../server/index.ts";
-import { writeTextFile } from "./json-file.ts";
+import { writeTextFile } from "../../storage/index.ts";
 
 /** A member that restarts within its process keeps its programs, and so continues its run. */
 let runId: string | null = null;

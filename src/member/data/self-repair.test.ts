@@ -1,12 +1,5 @@
 import { expect, test } from "bun:test";
 import { setImmediate } from "node:timers/promises";
-import {
-  memberOf,
-  PATHS,
-  RepairFixture,
-  SEGMENT_BYTES,
-  SELF,
-} from "../../cli/util/repair/testing/repair-fixture.ts";
 import { DatabaseDamage } from "../../database/index.ts";
 import { RecordingLogger } from "../../io/testing/recording-logger.ts";
 import { SimClock } from "../../io/testing/sim-clock.ts";
@@ -18,9 +11,17 @@ import {
   OPEN_REQUEST,
   READ_REQUEST,
 } from "../../server/corruption/repair-messages.ts";
-import { DivergenceRecords, MissedRestore } from "../../server/index.ts";
+import { MissedRestore } from "../../server/index.ts";
 import { PeerRequests } from "../../server/requests/peer-requests.ts";
 import { EntryChain } from "../../state/machine/index.ts";
+import { DivergenceRecords } from "../../storage/index.ts";
+import {
+  memberOf,
+  PATHS,
+  RepairFixture,
+  SEGMENT_BYTES,
+  SELF,
+} from "../../storage/offline/repair/testing/repair-fixture.ts";
 import { NO_REPAIRS, SelfRepair } from "./self-repair.ts";
 
 const PEER = 0xa2n;

@@ -18,25 +18,27 @@ import {
 import { freeMemoryBytes, pause } from "../../io/index.ts";
 import {
   corruptionFields,
-  DivergenceRecords,
   type FetchParts,
   fetchDatabase,
+  MissedRestore,
+  rejectRepairs,
+} from "../../server/index.ts";
+import { type Member as ClusterMember, parseInitialCluster } from "../../state/cluster/index.ts";
+import {
+  DivergenceRecords,
   fetchedPath,
   hasSegments,
   installDatabase,
-  MissedRestore,
+  type MemberLocks,
   RemovedMember,
-  rejectRepairs,
   repairPeers,
   storedMembersOf,
   takeDataDirectory,
   type VerifiedDatabase,
-} from "../../server/index.ts";
-import { type Member as ClusterMember, parseInitialCluster } from "../../state/cluster/index.ts";
+} from "../../storage/index.ts";
 import { verifyLog, WalDamage, type WalReport } from "../../wal/index.ts";
 import type { Ending, RunningMember } from "../running-member.ts";
 import type { Start } from "../start-member.ts";
-import type { MemberLocks } from "./member-locks.ts";
 
 /** Corruption within this time after a repair delays the next one, up to BACKOFF_MS_MAX. */
 const RELAPSE_MS = 600_000;

@@ -14,9 +14,10 @@ import { FaultDisk } from "../../io/testing/fault-disk.ts";
 import { FaultStore } from "../../io/testing/fault-store.ts";
 import { SeededRandom } from "../../io/testing/seeded-random.ts";
 import type { SimClock } from "../../io/testing/sim-clock.ts";
-import { type MemberOptions, storedMembersOf } from "../../server/index.ts";
+import type { MemberOptions } from "../../server/index.ts";
 import { RandomEntries } from "../../server/testing/random-entries.ts";
 import { initialClusterOf, parseInitialCluster } from "../../state/cluster/index.ts";
+import { storedMembersOf } from "../../storage/index.ts";
 import { writeEpoch } from "../archive/epoch-file.ts";
 import { takeOver } from "../testing/take-over.ts";
 

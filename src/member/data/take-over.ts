@@ -11,12 +11,12 @@ import {
 import { REPLACED_MEMBER } from "../../base/member-paths.ts";
 import { takeOnce } from "../../base/once.ts";
 import { Backoff, ObjectStoreError, pause, UNREACHABLE } from "../../io/index.ts";
-import { type MemberOptions, replaySettingsOf, StartProblem } from "../../server/index.ts";
+import { type MemberOptions, replaySettingsOf } from "../../server/index.ts";
+import { StartProblem, setMarker } from "../../storage/index.ts";
 import { hasPromisedArchive, writeEpoch } from "../archive/epoch-file.ts";
 import { type RestoredMember, restoreMember } from "../archive/restore-member.ts";
 import { resumeAfterStop } from "../self-managed/sleep.ts";
 import { addFact, idleSince, inspectStart } from "./inspect-start.ts";
-import { setMarker } from "./markers.ts";
 import {
   type ArchiveFact,
   type ArchiveFacts,

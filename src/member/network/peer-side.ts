@@ -5,7 +5,8 @@
 import type { FetchHandler, ListenerOptions } from "../../http/index.ts";
 import type { RootLogger } from "../../io/bun/log/index.ts";
 import type { PeerTransport } from "../../peer/index.ts";
-import type { EtcdCluster, MemberEdge, MemberOptions, RemoteCluster } from "../../server/index.ts";
+import type { MemberEdge, MemberOptions } from "../../server/index.ts";
+import type { EtcdCluster, RemoteCluster } from "../../storage/index.ts";
 import type { CertificateReload } from "../../tls/index.ts";
 import type { Config } from "../settings/flag-table.ts";
 

@@ -1,7 +1,8 @@
 /** Lists the peers of a survivor, whose member list is as outdated as its log. */
 import type { PeerAddress } from "../../peer/index.ts";
-import { type Member, membersAfter } from "../../server/index.ts";
+import type { Member } from "../../server/index.ts";
 import { hexId } from "../../state/cluster/index.ts";
+import { membersAfter } from "../../storage/index.ts";
 
 export interface KnownPeer extends PeerAddress {
   /** Identifies the peer in messages. */

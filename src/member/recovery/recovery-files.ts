@@ -13,7 +13,7 @@ import {
 } from "../../base/member-paths.ts";
 import type { Disk, Logger } from "../../io/index.ts";
 import type { MemberOptions } from "../../server/index.ts";
-import { removeFile } from "../data/json-file.ts";
+import { removeFile } from "../../storage/index.ts";
 
 export class RecoveryFiles {
   readonly #disk: Disk;

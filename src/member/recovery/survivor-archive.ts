@@ -22,11 +22,11 @@ import {
   withdrawAllStops,
 } from "../../archive/index.ts";
 import { pause } from "../../io/index.ts";
-import { DivergenceRecords, type MemberOptions, StartProblem } from "../../server/index.ts";
+import type { MemberOptions } from "../../server/index.ts";
+import { DivergenceRecords, readMarkers, StartProblem } from "../../storage/index.ts";
 import { compareLog } from "../archive/compare-log.ts";
 import { readEpoch, writeEpoch } from "../archive/epoch-file.ts";
 import { restoreMember } from "../archive/restore-member.ts";
-import { readMarkers } from "../data/markers.ts";
 import { randomMemberId } from "../self-managed/member-files.ts";
 import { identityOf } from "../self-managed/survey.ts";
 import type { ArchiveView } from "./plan-recovery.ts";

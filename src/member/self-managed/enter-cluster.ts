@@ -9,13 +9,9 @@ import {
   type PeerState,
   type Step,
 } from "../../self-managed/index.ts";
-import {
-  type FirstStart,
-  foundingStart,
-  joiningStart,
-  type MemberOptions,
-} from "../../server/index.ts";
+import type { MemberOptions } from "../../server/index.ts";
 import { hexId } from "../../state/cluster/index.ts";
+import { type FirstStart, foundingStart, joiningStart } from "../../storage/index.ts";
 import { discardUnfinishedRestore } from "../archive/restore-member.ts";
 import { MemberFiles, type Newcomer, randomMemberId } from "./member-files.ts";
 import {

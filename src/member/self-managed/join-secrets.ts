@@ -2,7 +2,7 @@
 import { readFileSync } from "node:fs";
 import { plainUtf8 } from "../../base/plain-utf8.ts";
 import { JOIN_SECRETS_MAX, type JoinSecrets } from "../../peer/index.ts";
-import { StartProblem } from "../../server/index.ts";
+import { StartProblem } from "../../storage/index.ts";
 import type { Config } from "../settings/flag-table.ts";
 
 /** Stands in the list of secrets for the peers that have none. */

@@ -4,8 +4,7 @@ import { JSON_ID } from "../../base/json-ids.ts";
 import { FORMER_MEMBER, memberPaths } from "../../base/member-paths.ts";
 import type { Identity } from "../../self-managed/index.ts";
 import type { MemberOptions } from "../../server/index.ts";
-import { readJsonFile, removeFile, writeJsonFile } from "../data/json-file.ts";
-import { moveMemberAside } from "../data/move-member.ts";
+import { moveMemberAside, readJsonFile, removeFile, writeJsonFile } from "../../storage/index.ts";
 import { IDENTITY } from "./survey.ts";
 
 const FILE = "newcomer.json";

@@ -5,7 +5,7 @@ import { hexId } from "../../base/hex-id.ts";
 import { JSON_ID } from "../../base/json-ids.ts";
 import { type Identity, mustYield } from "../../self-managed/index.ts";
 import type { Member } from "../../server/index.ts";
-import { readJsonFile, writeJsonFile } from "../data/json-file.ts";
+import { readJsonFile, writeJsonFile } from "../../storage/index.ts";
 import type { PeerFinder, SurveyRequest } from "./survey.ts";
 
 /** Absent if the disk was restored or woken, or dates from release 0.3.0 or earlier. */

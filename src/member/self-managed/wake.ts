@@ -22,7 +22,8 @@ import {
 } from "../../archive/index.ts";
 import { takeOnce } from "../../base/once.ts";
 import { type ArchiveState, type Identity, isCleanStop } from "../../self-managed/index.ts";
-import { type MemberOptions, StartProblem } from "../../server/index.ts";
+import type { MemberOptions } from "../../server/index.ts";
+import { StartProblem } from "../../storage/index.ts";
 import { restoreMember } from "../archive/restore-member.ts";
 import type { Entered, Waker } from "./enter-cluster.ts";
 import { archivedToken } from "./sleep.ts";

@@ -1,6 +1,6 @@
 /** Writes a copy of a database to a durable file. */
 import { attempt, type Clock } from "../../io/index.ts";
-import { StagedFile, type StagingDisk } from "../install/staged-file.ts";
+import { StagedFile, type StagingDisk } from "../../storage/index.ts";
 import { CHUNK_BYTES } from "./repair-messages.ts";
 
 /** Maximum number of chunks that are requested before the first of them arrives. */

@@ -6,8 +6,8 @@ import { FaultDisk } from "../../io/testing/fault-disk.ts";
 import { SimClock } from "../../io/testing/sim-clock.ts";
 import type { Member } from "../../state/cluster/index.ts";
 import { EntryChain, TermMarks } from "../../state/machine/index.ts";
+import { DivergenceRecords } from "../../storage/install/divergence-records.ts";
 import { PeerRequests } from "../requests/peer-requests.ts";
-import { DivergenceRecords } from "./divergence-records.ts";
 import { DivergenceWatch } from "./divergence-watch.ts";
 
 /** Starts members 1, 2 and 3, which have applied three entries. The last one is different on member 3. */

@@ -13,8 +13,8 @@ import type { Clock, Logger, Timer } from "../../io/index.ts";
 import type { PeerTransport } from "../../peer/index.ts";
 import type { Membership } from "../../state/cluster/index.ts";
 import { EntryChain } from "../../state/machine/index.ts";
+import type { DivergenceRecords } from "../../storage/index.ts";
 import type { PeerRequests } from "../requests/peer-requests.ts";
-import type { DivergenceRecords } from "./divergence-records.ts";
 
 /** Releases up to 0.3.0 respond that they do not know this request. */
 export const CHAIN_REQUEST = "entry-chain";

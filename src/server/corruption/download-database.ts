@@ -2,7 +2,7 @@
 import { EMPTY_BYTES, utf8Text } from "../../base/bytes.ts";
 import { type Clock, every, type Logger } from "../../io/index.ts";
 import type { PeerAnswer, PeerTransport } from "../../peer/index.ts";
-import { TransferProgress } from "../install/transfer-progress.ts";
+import { TransferProgress } from "../../storage/index.ts";
 import { STATUS_UNKNOWN_REQUEST } from "../requests/peer-requests.ts";
 import { type CopyTarget, copyChunks } from "./copy-chunks.ts";
 import {

@@ -9,10 +9,16 @@ import { EMPTY_BYTES } from "../../base/bytes.ts";
 import { isCorruption } from "../../database/index.ts";
 import { DiskError, type LogFields, paced, pause } from "../../io/index.ts";
 import { hexId } from "../../state/cluster/index.ts";
-import { compareWithLog, type Mismatch, unusable } from "../install/compare-history.ts";
-import { removeStaged } from "../install/staged-file.ts";
-import { type VerifiedDatabase, verifyDatabase } from "../install/verify-database.ts";
-import { discardLostCommitOfCopy, findMissingWrites } from "../start/lost-commit.ts";
+import {
+  compareWithLog,
+  discardLostCommitOfCopy,
+  findMissingWrites,
+  type Mismatch,
+  removeStaged,
+  unusable,
+  type VerifiedDatabase,
+  verifyDatabase,
+} from "../../storage/index.ts";
 import { copyFile } from "./copy-chunks.ts";
 import { type DownloadParts, downloadDatabase } from "./download-database.ts";
 import { BEGIN_REQUEST } from "./repair-messages.ts";

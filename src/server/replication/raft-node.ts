@@ -7,7 +7,7 @@ import type { Database } from "../../database/index.ts";
 import type { Clock, Disk, Logger } from "../../io/index.ts";
 import { type Entry, RaftMember, type RaftOptions } from "../../raft/index.ts";
 import { hexId } from "../../state/cluster/index.ts";
-import type { Bootstrapped } from "../start/bootstrap.ts";
+import type { Bootstrapped } from "../../storage/index.ts";
 import { ElectionLog } from "./election-log.ts";
 import { compactTo, type LogRetentionLimits, unloadedBytesMax } from "./log-retention.ts";
 import type { Leadership, NodeView } from "./node-view.ts";

@@ -8,8 +8,8 @@ import { assert } from "../../base/assert.ts";
 import { runSteps, type Steps } from "../../base/budget.ts";
 import { type Background, type Disk, DiskError } from "../../io/index.ts";
 import { type Entry, fittingCount, MemoryLog, type SnapshotMetadata } from "../../raft/index.ts";
+import type { Bootstrapped } from "../../storage/index.ts";
 import { LogReader, type SnapshotMark, type UnloadedEntries } from "../../wal/index.ts";
-import type { Bootstrapped } from "../start/bootstrap.ts";
 
 /** Maximum number of positions that are read in turns, such as by the state machine and followers. */
 const CURSORS_MAX = 8;

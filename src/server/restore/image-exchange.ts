@@ -12,6 +12,7 @@ import { concatBytes, EMPTY_BYTES, utf8, utf8Text } from "../../base/bytes.ts";
 import { attempt, type Clock, type Logger, pause, type Timer } from "../../io/index.ts";
 import type { Lane, PeerAnswer, PeerTransport } from "../../peer/index.ts";
 import { hexId } from "../../state/cluster/index.ts";
+import type { StagingDisk } from "../../storage/index.ts";
 import { copyChunks } from "../corruption/copy-chunks.ts";
 import {
   CHUNK_BYTES,
@@ -19,7 +20,6 @@ import {
   encodeNumbers,
   STATUS_REJECTED,
 } from "../corruption/repair-messages.ts";
-import type { StagingDisk } from "../install/staged-file.ts";
 import type { PeerRequests } from "../requests/peer-requests.ts";
 import type { RestoreImages } from "./restore-images.ts";
 import { coordinatorOf } from "./restore-ports.ts";

@@ -23,8 +23,8 @@ import {
   type ReplySink,
   type RestoreRequest,
 } from "../../state/machine/index.ts";
+import { switchDatabaseInBackground } from "../../storage/index.ts";
 import { MissedRestore } from "../corruption/corruption-guard.ts";
-import { switchDatabaseInBackground } from "../install/switch-database.ts";
 import type { StateReplacement } from "../snapshots/state-replacement.ts";
 import type { LoadedImage, RestoreImages } from "./restore-images.ts";
 

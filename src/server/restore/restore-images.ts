@@ -9,9 +9,8 @@
 import { beforeEachStep, type Steps } from "../../base/budget.ts";
 import { Database } from "../../database/index.ts";
 import { type Disk, DiskError, type Pacing, paced, synced } from "../../io/index.ts";
+import { removeStaged, verifyDatabase } from "../../storage/index.ts";
 import { MissedRestore } from "../corruption/corruption-guard.ts";
-import { removeStaged } from "../install/staged-file.ts";
-import { verifyDatabase } from "../install/verify-database.ts";
 import type { MemoryGuard } from "../memory/memory-guard.ts";
 import type { Loading, StateReplacement } from "../snapshots/state-replacement.ts";
 

@@ -21,10 +21,14 @@ import {
   requestForImage,
   revisionAfterRestore,
 } from "../../state/machine/index.ts";
-import { checkSpace, StagedFile, type StagingDisk } from "../install/staged-file.ts";
+import {
+  type Bootstrapped,
+  checkSpace,
+  StagedFile,
+  type StagingDisk,
+} from "../../storage/index.ts";
 import type { Deadlines } from "../lease/deadlines.ts";
 import type { RaftNode } from "../replication/raft-node.ts";
-import type { Bootstrapped } from "../start/bootstrap.ts";
 import { exceededQuotas } from "./exceeded-quotas.ts";
 import type { ImageExchange } from "./image-exchange.ts";
 import {

@@ -11,8 +11,8 @@ import { SeededRandom } from "../../io/testing/seeded-random.ts";
 import type { SnapshotMessage, SnapshotSink } from "../../peer/index.ts";
 import { CommandKind } from "../../state/machine/index.ts";
 import { commandOf } from "../../state/machine/testing/machine-fixture.ts";
+import { snapshotMetadataOf, storedMembersOf } from "../../storage/install/snapshot-metadata.ts";
 import { RandomEntries } from "../testing/random-entries.ts";
-import { snapshotMetadataOf, storedMembersOf } from "./snapshot-metadata.ts";
 import { type SentSnapshot, StateFixture } from "./testing/state-fixture.ts";
 
 const SNAPSHOTS = "/data/member/snap";

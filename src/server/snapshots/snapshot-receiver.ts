@@ -10,23 +10,29 @@ import type { MemberInstruments } from "../../api/index.ts";
 import { beforeEachStep, type Steps } from "../../base/budget.ts";
 import { combineCrc32c, crc32c } from "../../base/crc32c.ts";
 import { isCorruption } from "../../database/index.ts";
-import type { Background } from "../../io/index.ts";
-import { attempt, type Clock, DiskError, type Logger } from "../../io/index.ts";
+import { attempt, type Background, type Clock, DiskError, type Logger } from "../../io/index.ts";
 import { agreedMembers, membersInStore } from "../../migrate/index.ts";
 import type { StoreLoader } from "../../mvcc/index.ts";
 import type { SnapshotMessage, SnapshotSink, SnapshotTransfer } from "../../peer/index.ts";
 import type { AgreedMembers } from "../../state/cluster/index.ts";
 import type { EntryChain } from "../../state/machine/index.ts";
+import {
+  configurationOf,
+  contradictsChain,
+  correctDatabase,
+  OTHER_HISTORY,
+  type ReceivedSnapshots,
+  removeStaged,
+  StagedFile,
+  type StagingDisk,
+  sameConfiguration,
+  TransferProgress,
+  type VerifiedDatabase,
+  verifyDatabase,
+} from "../../storage/index.ts";
 import type { WriteAheadLog } from "../../wal/index.ts";
-import { contradictsChain, OTHER_HISTORY } from "../install/compare-history.ts";
-import { removeStaged, StagedFile, type StagingDisk } from "../install/staged-file.ts";
-import { TransferProgress } from "../install/transfer-progress.ts";
-import { type VerifiedDatabase, verifyDatabase } from "../install/verify-database.ts";
 import type { MemoryGuard } from "../memory/memory-guard.ts";
-import { correctDatabase } from "./correct-database.ts";
 import { KeyIndexBuilder } from "./key-index-builder.ts";
-import type { ReceivedSnapshots } from "./received-snapshots.ts";
-import { configurationOf, sameConfiguration } from "./snapshot-metadata.ts";
 
 export interface SnapshotReceiverParts {
   readonly files: ReceivedSnapshots;

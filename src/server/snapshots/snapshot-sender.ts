@@ -13,7 +13,7 @@ import { once } from "../../base/once.ts";
 import { type Database, type DatabaseSnapshot, isCorruption } from "../../database/index.ts";
 import { type Clock, DiskError, type Timer } from "../../io/index.ts";
 import type { PeerTransport, SnapshotMessage, SnapshotSource } from "../../peer/index.ts";
-import { snapshotMetadataOf } from "./snapshot-metadata.ts";
+import { snapshotMetadataOf } from "../../storage/index.ts";
 
 const RUNNING_MAX = 2;
 const RETRY_MS_MIN = 500;

@@ -23,8 +23,8 @@
 import type { Steps } from "../../base/budget.ts";
 import { once } from "../../base/once.ts";
 import { Database, isCorruption } from "../../database/index.ts";
-import type { Background } from "../../io/index.ts";
 import {
+  type Background,
   type Clock,
   DiskError,
   type DiskFile,
@@ -38,9 +38,8 @@ import type { AuthStore } from "../../state/auth/index.ts";
 import type { Alarms, Membership } from "../../state/cluster/index.ts";
 import type { LeaseLoader, Lessor } from "../../state/lease/index.ts";
 import type { StateMachine } from "../../state/machine/index.ts";
-import { switchDatabaseInBackground } from "../install/switch-database.ts";
+import { type ReceivedSnapshots, switchDatabaseInBackground } from "../../storage/index.ts";
 import type { MemoryGuard } from "../memory/memory-guard.ts";
-import type { ReceivedSnapshots } from "./received-snapshots.ts";
 
 export interface StateReplacementParts {
   readonly files: ReceivedSnapshots;

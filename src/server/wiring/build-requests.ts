@@ -1,8 +1,8 @@
 /** Builds the components that hold requests: those of peers, and the proposals and reads that wait for the log. */
 
 import { errStopped } from "../../api/index.ts";
+import { DivergenceRecords } from "../../storage/index.ts";
 import { Access } from "../access/access.ts";
-import { DivergenceRecords } from "../corruption/divergence-records.ts";
 import { DivergenceWatch } from "../corruption/divergence-watch.ts";
 import { Reads } from "../replication/reads.ts";
 import { OrphanedProposals } from "../requests/orphaned-proposals.ts";

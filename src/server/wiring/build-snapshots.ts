@@ -1,8 +1,8 @@
 import type { Pacing } from "../../io/index.ts";
+import { ReceivedSnapshots } from "../../storage/index.ts";
 import type { LogReader } from "../replication/log-readers.ts";
 import { RestoreApplier } from "../restore/restore-applier.ts";
 import { RestoreImages } from "../restore/restore-images.ts";
-import { ReceivedSnapshots } from "../snapshots/received-snapshots.ts";
 import { SnapshotReceiver } from "../snapshots/snapshot-receiver.ts";
 import { SnapshotSender } from "../snapshots/snapshot-sender.ts";
 import { StateReplacement } from "../snapshots/state-replacement.ts";

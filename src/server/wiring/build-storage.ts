@@ -1,7 +1,7 @@
 import { Background, whenResponsive } from "../../io/index.ts";
+import { repairPeers } from "../../storage/index.ts";
 import { DatabaseCommitter } from "../background/database-committer.ts";
 import { CorruptionGuard } from "../corruption/corruption-guard.ts";
-import { repairPeers } from "../corruption/repair-peers.ts";
 import type { ChangingLimits } from "../maintenance/member-settings.ts";
 import { deletionBytes } from "../memory/deletion-bytes.ts";
 import { MemoryGuard } from "../memory/memory-guard.ts";

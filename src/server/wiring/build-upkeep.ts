@@ -5,6 +5,7 @@
 
 import { isOpened } from "../../base/embedding.ts";
 import { ETCD_VERSION } from "../../base/version.ts";
+import { configurationOf } from "../../storage/index.ts";
 import { CorruptionChecker } from "../corruption/corruption-checker.ts";
 import { MemberHashes } from "../corruption/member-hashes.ts";
 import { RepairSource } from "../corruption/repair-source.ts";
@@ -19,7 +20,6 @@ import { LogTrimmer } from "../maintenance/log-trimmer.ts";
 import { StoreShrinker } from "../maintenance/store-shrinker.ts";
 import { VersionLog } from "../membership/cluster-version.ts";
 import { memoryLogShare } from "../memory/memory-shares.ts";
-import { configurationOf } from "../snapshots/snapshot-metadata.ts";
 import type { CoreParts } from "./build-core.ts";
 import { type MemberOptions, requestTimeoutMs } from "./member-options.ts";
 import { checkpointPath } from "./member-state.ts";

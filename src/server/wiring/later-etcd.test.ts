@@ -7,7 +7,7 @@ import { ProtoWriter } from "../../api/index.ts";
 import { utf8 } from "../../base/bytes.ts";
 import { openTestDatabase } from "../../database/testing/open-test-database.ts";
 import { LogFileWriter, RecordType } from "../../migrate/log-record.ts";
-import { takeOverEtcd } from "../start/take-over.ts";
+import { takeOverEtcd } from "../../storage/start/take-over.ts";
 import { MemberWorld } from "../testing/member-world.ts";
 
 const MEMBER = 0x8e9e05c52164694dn;

@@ -9,6 +9,7 @@ import type { PasswordHasher, ProcessMemory, Random } from "../../io/index.ts";
 import type { PeerTransport } from "../../peer/index.ts";
 import { ttlSecondsMinFor } from "../../state/lease/index.ts";
 import type { ReplicatedState } from "../../state/machine/index.ts";
+import type { BootstrapOptions } from "../../storage/index.ts";
 import type { TokenSettings } from "../access/open-tokens.ts";
 import type { AuditOptions } from "../audit/audit-log.ts";
 import type { CorruptionChecks } from "../corruption/corruption-checker.ts";
@@ -17,7 +18,6 @@ import type { Retention } from "../maintenance/auto-compactor.ts";
 import type { CompactionPace } from "../maintenance/compactor.ts";
 import type { LogTrimmerLimits } from "../maintenance/log-trimmer.ts";
 import type { SettingsReader } from "../maintenance/member-settings.ts";
-import type { BootstrapOptions } from "../start/bootstrap.ts";
 
 /** Settings for passwords, tokens and certificates of users. */
 export interface AuthOptions {

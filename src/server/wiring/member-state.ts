@@ -13,6 +13,7 @@ import {
   openReplicatedState,
   type ReplicatedState,
 } from "../../state/machine/index.ts";
+import { type Bootstrapped, bootstrap, keepOutFirstRelease } from "../../storage/index.ts";
 import { openTokens } from "../access/open-tokens.ts";
 import type { TokenProvider } from "../access/token-provider.ts";
 import { logAlarmChange } from "../maintenance/log-alarm-change.ts";
@@ -20,8 +21,6 @@ import { startCollector } from "../memory/garbage-collector.ts";
 import { warnOfSlowSync } from "../replication/delay-warnings.ts";
 import { logLimits } from "../replication/log-limits.ts";
 import { RaftNode } from "../replication/raft-node.ts";
-import { type Bootstrapped, bootstrap } from "../start/bootstrap.ts";
-import { keepOutFirstRelease } from "../start/older-and-newer.ts";
 import {
   type EarlierState,
   electionTimeoutTicks,

@@ -13,6 +13,7 @@ import {
   type Message,
   type SnapshotMetadata,
 } from "../../raft/index.ts";
+import { StartProblem } from "../../storage/index.ts";
 import { setClusterVersion } from "../membership/cluster-version.ts";
 import { logMembershipChange } from "../membership/log-membership-change.ts";
 import { promoteItself } from "../membership/promote-itself.ts";
@@ -22,7 +23,6 @@ import { logLimits } from "../replication/log-limits.ts";
 import { neededAfter } from "../replication/log-readers.ts";
 import { LOADED_CATCHUP_ENTRIES } from "../replication/log-retention.ts";
 import type { RaftNode } from "../replication/raft-node.ts";
-import { StartProblem } from "../start/start-problem.ts";
 import { buildMember, type MemberParts } from "./build-member.ts";
 import type { MemberEdge } from "./member-edge.ts";
 import { electionTimeoutTicks, type MemberOptions } from "./member-options.ts";

@@ -3,11 +3,12 @@ import { type Archiver, TakenOver } from "../../../src/archive/index.ts";
 import { newBunDigest } from "../../../src/io/bun/index.ts";
 import type { Disk } from "../../../src/io/index.ts";
 import { UnarchivedWrites } from "../../../src/member/running-member.ts";
-import { type Member, StartProblem } from "../../../src/server/index.ts";
+import type { Member } from "../../../src/server/index.ts";
 import {
   initialClusterOf as foundCluster,
   parseInitialCluster,
 } from "../../../src/state/cluster/index.ts";
+import { StartProblem } from "../../../src/storage/index.ts";
 import { initialClusterOf } from "../sim-cluster.ts";
 import { SimNetwork } from "../sim-network.ts";
 import { SupervisedMember, type Surroundings } from "../supervised-member.ts";

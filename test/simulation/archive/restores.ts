@@ -16,11 +16,11 @@ import {
 } from "../../../src/archive/index.ts";
 import { latin1Text } from "../../../src/base/bytes.ts";
 import { memberPaths } from "../../../src/base/member-paths.ts";
-import { restoreMember } from "../../../src/cli/util/restore/restore-member.ts";
 import { openTestDatabase } from "../../../src/database/testing/open-test-database.ts";
 import { newBunDigest } from "../../../src/io/bun/index.ts";
 import { FaultDisk } from "../../../src/io/testing/fault-disk.ts";
 import { initialClusterOf, parseInitialCluster } from "../../../src/state/cluster/index.ts";
+import { restoreMember } from "../../../src/storage/offline/restore/restore-member.ts";
 import { initialClusterOf as initialClusterText } from "../sim-cluster.ts";
 import { DATA_DIRECTORY } from "../supervised-member.ts";
 import type { Bucket } from "./bucket.ts";

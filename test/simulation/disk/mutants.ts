@@ -35,7 +35,7 @@ const MUTANTS: readonly Mutant[] = [
     "a repair does not verify its copy",
     "lost-write",
     "corrupt-copy",
-    "server/install/verify-database.ts",
+    "storage/install/verify-database.ts",
     "const result = yield* verifyImage(image, onRow);",
     `if (path.includes("repair")) image.checkStep = () => true;
     if (path.includes("repair")) image.observeRows = (visit) => visit(new Uint8Array(17).fill(95, 8, 9), new Uint8Array());

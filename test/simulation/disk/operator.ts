@@ -5,7 +5,7 @@
 import { isCorruption } from "../../../src/database/index.ts";
 import { DiskError } from "../../../src/io/index.ts";
 import type { SeededRandom } from "../../../src/io/testing/seeded-random.ts";
-import { DamagedFiles } from "../../../src/server/start/start-problem.ts";
+import { DamagedFiles } from "../../../src/storage/start/start-problem.ts";
 import { Bucket } from "../archive/bucket.ts";
 import { DAY_MS, type Stage, scaled } from "../archive/stage.ts";
 import { Faults } from "../managed/faults.ts";

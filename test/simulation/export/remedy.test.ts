@@ -2,9 +2,9 @@
 
 import { expect } from "bun:test";
 import { memberPaths } from "../../../src/base/member-paths.ts";
-import { exportMember } from "../../../src/cli/util/export/export-member.ts";
 import { FaultDisk } from "../../../src/io/testing/fault-disk.ts";
 import { testSeed } from "../../../src/io/testing/test-seed.ts";
+import { exportMember } from "../../../src/storage/offline/export/export-member.ts";
 import { longTest } from "../../support/long-test.ts";
 import { copyDirectory, withSmallFiles } from "../archive/disks.ts";
 import { expectNoViolation, runOnStage } from "../archive/stage-run.ts";

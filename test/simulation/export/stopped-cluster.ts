@@ -1,9 +1,9 @@
 /** Stops three simulated members at a random point of a workload, and exports them as the migration guide says. */
 import { expect } from "bun:test";
 import { memberPaths } from "../../../src/base/member-paths.ts";
-import { exportMember } from "../../../src/cli/util/export/export-member.ts";
 import { FaultDisk } from "../../../src/io/testing/fault-disk.ts";
 import { UnappliedLog } from "../../../src/migrate/index.ts";
+import { exportMember } from "../../../src/storage/offline/export/export-member.ts";
 import { copyDirectory, withSmallFiles } from "../archive/disks.ts";
 import { expectNoViolation, runOnStage } from "../archive/stage-run.ts";
 import { restoreLive } from "../lifecycle/live-restore.ts";

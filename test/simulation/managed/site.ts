@@ -8,7 +8,8 @@ import {
 } from "../../../src/member/self-managed/survey.ts";
 import type { Config } from "../../../src/member/settings/index.ts";
 import type { PeerState } from "../../../src/self-managed/index.ts";
-import type { Member, MemberOptions, RemoteCluster } from "../../../src/server/index.ts";
+import type { Member, MemberOptions } from "../../../src/server/index.ts";
+import type { RemoteCluster } from "../../../src/storage/index.ts";
 import type { Bucket } from "../archive/bucket.ts";
 import type { Stage } from "../archive/stage.ts";
 import { SimNetwork } from "../sim-network.ts";

@@ -10,11 +10,11 @@ import {
   errUnhealthy,
 } from "../../../src/api/index.ts";
 import { utf8, utf8Text } from "../../../src/base/bytes.ts";
-import { copySnapshot } from "../../../src/cli/util/restore/copy-snapshot.ts";
 import { newBunDigest } from "../../../src/io/bun/index.ts";
 import type { Disk } from "../../../src/io/index.ts";
 import { FaultDisk } from "../../../src/io/testing/fault-disk.ts";
 import { CLUSTER_SIZE } from "../../../src/state/cluster/index.ts";
+import { copySnapshot } from "../../../src/storage/offline/restore/copy-snapshot.ts";
 import { Bucket } from "../archive/bucket.ts";
 import { restoredDisk } from "../archive/restores.ts";
 import type { Stage } from "../archive/stage.ts";

@@ -6,11 +6,9 @@ import { rebuildAdvice } from "../../../base/recovery-advice.ts";
 import { shellWord } from "../../../base/shell-word.ts";
 import { type Check, type Finding, FREE_INODES_MIN } from "../../../inspect/doctor/index.ts";
 import { leastFreeBytes } from "../../../io/index.ts";
-import type { MissingWrites } from "../../../server/index.ts";
+import type { MissingWrites } from "../../../storage/index.ts";
+import { hasPlan, inspect, RepairProblem } from "../../../storage/offline/index.ts";
 import { byteSizeText } from "../../output/index.ts";
-import { inspect } from "../../util/repair/inspect.ts";
-import { hasPlan } from "../../util/repair/repair-plan.ts";
-import { RepairProblem } from "../../util/repair/repair-problem.ts";
 import { type ToolContext, takeStoppedMember } from "../../util/stopped-member.ts";
 
 export interface DirectoryFacts {

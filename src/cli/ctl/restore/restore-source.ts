@@ -13,10 +13,10 @@ import { equalBytes } from "../../../base/bytes.ts";
 import { fileErrorText } from "../../../base/file-error-text.ts";
 import { NewerFormat } from "../../../base/newer-format.ts";
 import { DiskError, type DiskFile } from "../../../io/index.ts";
+import { missingWritesError } from "../../../storage/offline/index.ts";
 import { openArchiveOf } from "../../archive/open-archive-of.ts";
 import { ExitCode, ExitError, type FlagSet } from "../../args/index.ts";
-import { missingWritesError } from "../../util/database/missing-writes.ts";
-import { removeUnlessFinished } from "../../util/restore/unfinished-output.ts";
+import { removeUnlessFinished } from "../../util/interruptions.ts";
 import type { ControlContext } from "../context.ts";
 import type { Progress } from "./restore-text.ts";
 

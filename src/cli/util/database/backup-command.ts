@@ -6,7 +6,15 @@ import { withoutEndSlash } from "../../../base/directory-path.ts";
 import { type MemberPaths, memberPaths } from "../../../base/member-paths.ts";
 import { type Disk, listContents } from "../../../io/index.ts";
 import { isEtcdLog } from "../../../migrate/index.ts";
-import { discardLostCommitOfCopy } from "../../../server/index.ts";
+import { discardLostCommitOfCopy } from "../../../storage/index.ts";
+import {
+  copyBytes,
+  databaseProblem,
+  inspect,
+  loggerOf,
+  type UnfinishedOutput,
+  writeMemberCopy,
+} from "../../../storage/offline/index.ts";
 import {
   badArguments,
   boolFlag,
@@ -18,16 +26,9 @@ import {
 } from "../../args/index.ts";
 import { goQuoteText } from "../../output/index.ts";
 import type { UtilityContext } from "../context.ts";
-import { copyBytes } from "../copy-bytes.ts";
-import { databaseProblem } from "../repair/check-database.ts";
-import { inspect } from "../repair/inspect.ts";
-import {
-  rejectIncompleteCopy,
-  type UnfinishedOutput,
-  writeMemberCopy,
-} from "../restore/unfinished-output.ts";
+import { rejectIncompleteCopy } from "../interruptions.ts";
 import { takeDatabase, withExpectedErrors } from "./database-command.ts";
-import { loggerOf, toolLog } from "./tool-log.ts";
+import { toolLog } from "./tool-log.ts";
 
 export const backupCommand: Command<UtilityContext> = {
   name: "backup",

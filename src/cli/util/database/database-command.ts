@@ -7,8 +7,9 @@ import { TreeDamage } from "../../../bbolt/index.ts";
 import { DatabaseDamage } from "../../../database/index.ts";
 import { DiskError, type DiskFile } from "../../../io/index.ts";
 import { EtcdProblem } from "../../../migrate/index.ts";
+import { missingWritesError, RepairProblem } from "../../../storage/offline/index.ts";
 import { durationFlag, ExitCode, ExitError, type FlagSpec } from "../../args/index.ts";
-import { RepairProblem } from "../repair/repair-problem.ts";
+import type { UtilityContext } from "../context.ts";
 import {
   type StoppedMember,
   type ToolContext,
@@ -49,4 +50,12 @@ export function takeDatabase(
   if (database !== null) return { ...member, database };
   member[Symbol.dispose]();
   throw new ExitError(ExitCode.error, `stat ${paths.databasePath}: no such file or directory`);
+}
+
+export function failIfWritesAreMissing(
+  { disk, io }: Pick<UtilityContext, "disk" | "io">,
+  path: string,
+): void {
+  const error = missingWritesError(disk, path, (text) => io.stderr.write(`Warning: ${text}\n`));
+  if (error !== null) throw new ExitError(ExitCode.error, error);
 }

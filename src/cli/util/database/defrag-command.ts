@@ -8,7 +8,7 @@ import { withoutEndSlash } from "../../../base/directory-path.ts";
 import { memberPaths } from "../../../base/member-paths.ts";
 import { TreeCheck, TreeCompact, TreeFile } from "../../../bbolt/index.ts";
 import { attempt, type Disk, type DiskFile } from "../../../io/index.ts";
-import { switchDatabase } from "../../../server/index.ts";
+import { switchDatabase } from "../../../storage/index.ts";
 import { type Command, ExitError, stringFlag } from "../../args/index.ts";
 import { byteSizeText } from "../../output/index.ts";
 import type { UtilityContext } from "../context.ts";

@@ -15,9 +15,8 @@ import {
 } from "../../args/index.ts";
 import { prefixRange, singleKey } from "../../output/key-range.ts";
 import type { UtilityContext } from "../context.ts";
-import { takeDatabase, withExpectedErrors } from "./database-command.ts";
+import { failIfWritesAreMissing, takeDatabase, withExpectedErrors } from "./database-command.ts";
 import { openFileStore } from "./file-store.ts";
-import { failIfWritesAreMissing } from "./missing-writes.ts";
 
 export const getCommand: Command<UtilityContext> = {
   name: "get",

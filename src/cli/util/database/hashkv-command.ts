@@ -15,9 +15,8 @@ import {
 } from "../../args/index.ts";
 import type { UtilityContext } from "../context.ts";
 import { type Fact, factPrinter } from "../facts.ts";
-import { takeDatabase, withExpectedErrors } from "./database-command.ts";
+import { failIfWritesAreMissing, takeDatabase, withExpectedErrors } from "./database-command.ts";
 import { openFileStore } from "./file-store.ts";
-import { failIfWritesAreMissing } from "./missing-writes.ts";
 
 interface FileHash {
   readonly hash: number;

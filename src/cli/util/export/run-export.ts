@@ -8,14 +8,13 @@ import { NewerFormat } from "../../../base/newer-format.ts";
 import { TreeDamage } from "../../../bbolt/index.ts";
 import { DiskError, listContents } from "../../../io/index.ts";
 import { EtcdProblem, isEtcdLog } from "../../../migrate/index.ts";
+import { exportMember, RepairProblem } from "../../../storage/offline/index.ts";
 import { WalDamage } from "../../../wal/index.ts";
 import { badArguments, ExitCode, ExitError, type FlagSet } from "../../args/index.ts";
 import { consoleLine, goQuoteText, type LogLine } from "../../output/index.ts";
 import type { UtilityContext } from "../context.ts";
-import { RepairProblem } from "../repair/repair-problem.ts";
-import { rejectIncompleteCopy } from "../restore/unfinished-output.ts";
+import { rejectIncompleteCopy } from "../interruptions.ts";
 import { takeStoppedMember } from "../stopped-member.ts";
-import { exportMember } from "./export-member.ts";
 
 export async function runExport(context: UtilityContext, flags: FlagSet): Promise<void> {
   if (flags.words.length !== 1) badArguments("export requires exactly one argument");

@@ -2,10 +2,14 @@
 import { ALARM_NAMES, AlarmType, EtcdError, errUnhealthy } from "../../../api/index.ts";
 import { pause } from "../../../io/index.ts";
 import type { Member } from "../../../state/cluster/index.ts";
+import {
+  type CreateFile,
+  type PeerStatus,
+  type RepairPeers,
+  RepairProblem,
+} from "../../../storage/offline/index.ts";
 import { errorText, type Session } from "../../ctl/session.ts";
 import { writeSnapshot } from "../../ctl/write-snapshot.ts";
-import type { CreateFile, PeerStatus, RepairPeers } from "./peers.ts";
-import { RepairProblem } from "./repair-problem.ts";
 
 const PATIENCE_MS = 30_000;
 const RETRY_MS = 500;

@@ -7,19 +7,25 @@ import { type MemberPaths, memberPaths } from "../../../base/member-paths.ts";
 import { NewerFormat } from "../../../base/newer-format.ts";
 import { BunClock } from "../../../io/bun/index.ts";
 import { DiskError } from "../../../io/index.ts";
-import { DivergenceRecords } from "../../../server/index.ts";
+import { DivergenceRecords } from "../../../storage/index.ts";
+import {
+  DISCARD_HISTORY_ADVICE,
+  hasPlan,
+  type Inspection,
+  inspect,
+  type RepairParts,
+  RepairProblem,
+  replaceDatabase,
+  replaceMember,
+  reportLines,
+  resumeReplacement,
+} from "../../../storage/offline/index.ts";
 import { badArguments, ExitCode, ExitError, type FlagSet } from "../../args/index.ts";
 import { withSession } from "../../ctl/session.ts";
 import { onInterrupt } from "../../signals.ts";
 import type { UtilityContext } from "../context.ts";
 import { takeStoppedMember } from "../stopped-member.ts";
 import { ClientPeers } from "./client-peers.ts";
-import { type Inspection, inspect } from "./inspect.ts";
-import { hasPlan } from "./repair-plan.ts";
-import { RepairProblem } from "./repair-problem.ts";
-import { DISCARD_HISTORY_ADVICE, type RepairParts, replaceDatabase } from "./replace-database.ts";
-import { replaceMember, resumeReplacement } from "./replace-member.ts";
-import { reportLines } from "./report.ts";
 
 const REPLACE_CHOICES: readonly string[] = ["", "database", "member"];
 

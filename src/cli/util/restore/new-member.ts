@@ -13,18 +13,23 @@ import {
 } from "../../../io/index.ts";
 import { newClusterProblem, retryingLookup } from "../../../member/cluster/index.ts";
 import { parseFlagUrl } from "../../../member/settings/index.ts";
-import { StartProblem } from "../../../server/index.ts";
 import {
   type InitialCluster,
   initialClusterOf,
   parseInitialCluster,
 } from "../../../state/cluster/index.ts";
+import { StartProblem } from "../../../storage/index.ts";
+import {
+  type CommandLog,
+  handleSignals,
+  RestoreProblem,
+  restoreMember,
+  type UnfinishedOutput,
+} from "../../../storage/offline/index.ts";
 import { ExitCode, ExitError, type FlagSet } from "../../args/index.ts";
 import { consoleLine, goQuoteText } from "../../output/index.ts";
 import type { UtilityContext } from "../context.ts";
-import { type RestoreLog, restoreMember } from "./restore-member.ts";
-import { RestoreProblem } from "./restore-problem.ts";
-import { handleSignals, removeUnlessFinished, type UnfinishedOutput } from "./unfinished-output.ts";
+import { removeUnlessFinished } from "../interruptions.ts";
 
 const CALLER = "util/restore";
 const EXPECTED_ERRORS = [
@@ -60,7 +65,7 @@ export async function newMemberOf(context: UtilityContext, flags: FlagSet): Prom
 }
 
 /** Logs to stderr as etcdutl does. */
-export function restoreLogOf(context: UtilityContext): RestoreLog {
+export function restoreLogOf(context: UtilityContext): CommandLog {
   return (message, fields = []) => {
     const line = { level: "info", caller: CALLER, message, fields } as const;
     context.io.stderr.write(consoleLine(context.clock.wallMs(), line));

@@ -13,6 +13,7 @@ import {
 import { parentDirectory } from "../../../base/directory-path.ts";
 import type { OpenedArchive } from "../../../member/archive/index.ts";
 import type { InitialCluster } from "../../../state/cluster/index.ts";
+import { handleSignals } from "../../../storage/offline/index.ts";
 import { warnOfUnusedEndpoint } from "../../archive/access-flags.ts";
 import { openArchiveOf } from "../../archive/open-archive-of.ts";
 import { badArguments, ExitCode, ExitError, type FlagSet } from "../../args/index.ts";
@@ -26,7 +27,6 @@ import {
   writeRestored,
 } from "./new-member.ts";
 import { MEMBER_FLAG_NAMES } from "./restore-command.ts";
-import { handleSignals } from "./unfinished-output.ts";
 
 /**
  * Revisions beyond the newest archived one. The old cluster may have given out some that never

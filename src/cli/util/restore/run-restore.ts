@@ -2,9 +2,10 @@
  * Checks the arguments of `snapshot restore` before anything is written, in etcd's order and with
  * etcd's messages.
  */
+
+import { copySnapshot } from "../../../storage/offline/index.ts";
 import { badArguments, type FlagSet } from "../../args/index.ts";
 import type { UtilityContext } from "../context.ts";
-import { copySnapshot } from "./copy-snapshot.ts";
 import { createMember, newMemberOf, restoreLogOf } from "./new-member.ts";
 
 export async function runRestore(context: UtilityContext, flags: FlagSet): Promise<void> {

@@ -1,0 +1,56 @@
+/** Copies a file of any size in large chunks and logs the progress once a second. */
+
+import { byteSizeText } from "../../base/byte-size.ts";
+import { type Clock, DiskError, type DiskFile } from "../../io/index.ts";
+import type { CommandLog } from "./command-log.ts";
+
+const CHUNK_BYTES = 4 << 20;
+const PROGRESS_MS = 1000;
+
+export interface ByteCopy {
+  readonly clock: Clock;
+  readonly log: CommandLog;
+  readonly from: DiskFile;
+  readonly to: DiskFile;
+  readonly sizeBytes: number;
+  /** Called with each chunk, in order. */
+  readonly onChunk: (bytes: Uint8Array) => void;
+}
+
+/** Copies the file. Throws DiskError. */
+export function copyBytes(copy: ByteCopy): void {
+  for (const _ of copyChunks(copy));
+}
+
+/** Copies the file and yields after each chunk. Throws DiskError. */
+export function* copyChunks({
+  clock,
+  log,
+  from,
+  to,
+  sizeBytes,
+  onChunk,
+}: ByteCopy): Generator<void> {
+  const chunk = new Uint8Array(CHUNK_BYTES);
+  let saidMs = clock.monotonicMs();
+  for (let position = 0; position < sizeBytes; ) {
+    const count = from.readAt(chunk, 0, Math.min(chunk.length, sizeBytes - position), position);
+    if (count === 0)
+      throw new DiskError(
+        "read",
+        from.path,
+        "",
+        "the file was truncated while it was being copied",
+      );
+    onChunk(chunk.subarray(0, count));
+    to.writeAt(chunk, 0, count, position);
+    position += count;
+    yield;
+    if (clock.monotonicMs() - saidMs < PROGRESS_MS) continue;
+    saidMs = clock.monotonicMs();
+    log("copying", [
+      ["copied", byteSizeText(position)],
+      ["size", byteSizeText(sizeBytes)],
+    ]);
+  }
+}
