@@ -57,12 +57,33 @@ test("a run replaces the generated part of the page and nothing else", () => {
   expect(changed.endsWith(page.slice(page.indexOf("<!-- to here -->")))).toBe(true);
 });
 
-test("the degraded scenarios have their own table, which marks additional incidents", () => {
+/** Returns the degraded table for a run in which only the first situation has a result. */
+function degradedTextOf(cairn) {
+  const etcd = { seconds: 10, perSecond: 1, p99Ms: 5, elections: 0, lostLeases: 0 };
+  const result = summarize([etcd], [{ ...etcd, ...cairn }]);
+  return degradedText("about", new Map([[DEGRADED_SCENARIOS[0].measurements[0], result]]));
+}
+
+test("the degraded table has one row for each situation, also if it failed", () => {
+  const rows = degradedTextOf({}).split("\n").slice(2, -2);
+  const names = DEGRADED_SCENARIOS.map(({ measurements }) => measurements[0].name);
+  expect(rows.map((row) => row.split("|")[1].trim())).toEqual(names);
+  expect(rows[1]).toEndWith("| operations per second |  |  | failed |  |  |  |");
+});
+
+test("the degraded table marks the figures and incidents in which cairn is behind", () => {
+  expect(degradedTextOf({ seconds: 20, p99Ms: 7, elections: 2 })).toContain(
+    "| seconds to catch up | 10.0 | 20.0 | **0.50** | 5.0 | **7.0** | elections: etcd 0, cairn **2** |",
+  );
+});
+
+test("a factor that rounds to 1.00 is not bold, and incidents that did not occur are omitted", () => {
+  expect(degradedTextOf({ seconds: 10.01 })).toContain("| 10.0 | 10.0 | 1.00 | 5.0 | 5.0 |  |");
+});
+
+test("the degraded table has its own place on the page", () => {
   const page = readFileSync(join(import.meta.dir, "../../../docs/benchmarks.md"), "utf8");
-  const etcd = { seconds: 1, perSecond: 1, p99Ms: 1, elections: 0, lostLeases: 0 };
-  const result = summarize([etcd], [{ ...etcd, elections: 2 }]);
-  const text = degradedText("about", new Map([[DEGRADED_SCENARIOS[0].measurements[0], result]]));
-  const changed = replaceGenerated(page, text, "the degraded comparison");
-  expect(changed).toContain("| elections | 0 | 2 | **more** |\n|  | lost leases | 0 | 0 |  |");
+  const changed = replaceGenerated(page, "new", "the degraded comparison");
+  expect(changed).toContain("degraded comparison writes from here -->\n\nnew\n\n<!--");
   expect(changed).toStartWith(page.slice(0, page.indexOf("<!-- to here -->")));
 });

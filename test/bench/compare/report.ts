@@ -1,11 +1,14 @@
 /** The generated part of docs/benchmarks.md: the headline table, the machine, and a table of all other rows. */
-import { DEGRADED_SCENARIOS } from "./degraded/scenarios.ts";
+import { DEGRADED_SCENARIOS, P99 } from "./degraded/scenarios.ts";
 import type { Result } from "./run.ts";
 import { type Measurement, type Row, SCENARIOS } from "./workloads.ts";
 
 const END = "<!-- to here -->";
 
 export const TABLE_HEAD = "| load | figure | etcd | cairn | factor |\n|---|---|--:|--:|--:|";
+const DEGRADED_HEAD =
+  "| situation | figure | etcd | cairn | factor | etcd's p99 in ms | cairn's p99 in ms | incidents |\n" +
+  "|---|---|--:|--:|--:|--:|--:|---|";
 
 export function reportText(about: string, results: ReadonlyMap<Measurement, Result>): string {
   const table = (isHeadline: boolean) => {
@@ -20,8 +23,33 @@ export function reportText(about: string, results: ReadonlyMap<Measurement, Resu
 
 export function degradedText(about: string, results: ReadonlyMap<Measurement, Result>): string {
   const measurements = DEGRADED_SCENARIOS.flatMap((scenario) => scenario.measurements);
-  const lines = measurements.flatMap((each) => tableLines(each, results.get(each)));
-  return [TABLE_HEAD, ...lines, "", about].join("\n");
+  const lines = measurements.map((each) => situationLine(each, results.get(each)));
+  return [DEGRADED_HEAD, ...lines, "", about].join("\n");
+}
+
+/** Returns the row of a degraded situation, with its first figure, its p99 latency and its incidents. */
+function situationLine({ name, rows }: Measurement, result: Result | undefined): string {
+  const first = rows[0]!;
+  if (result === undefined) return `| ${name} | ${first.unit} |  |  | failed |  |  |  |`;
+  const [etcdP99, cairnP99] = cellsOf(result, P99);
+  const cells = [
+    ...cellsOf(result, first),
+    etcdP99,
+    result.cairn.p99Ms! > result.etcd.p99Ms! ? `**${cairnP99}**` : cairnP99,
+    incidentsOf(result, rows),
+  ];
+  return `| ${[name, first.unit, ...cells].join(" | ")} |`;
+}
+
+/** Lists the incidents that occurred. The count is bold if cairn had more of them than etcd. */
+function incidentsOf({ etcd, cairn }: Result, rows: readonly Row[]): string {
+  return rows
+    .filter(({ key, isCount }) => isCount && etcd[key]! + cairn[key]! > 0)
+    .map(({ key, unit }) => {
+      const ofCairn = cairn[key]! > etcd[key]! ? `**${cairn[key]}**` : cairn[key];
+      return `${unit}: etcd ${etcd[key]}, cairn ${ofCairn}`;
+    })
+    .join("; ");
 }
 
 /** A measurement without a result keeps its rows, so that a failure cannot hide a bad figure. */
@@ -55,7 +83,7 @@ function factorOf(result: Result, { key, isRate, isCount }: Row): string {
   const [text, low, high] = [factor, ...range].map((value) =>
     figure(value, value < 2 ? 2 : value < 100 ? 1 : 0),
   );
-  const shown = factor < 1 ? `**${text}**` : text!;
+  const shown = factor < 1 && text !== "1.00" ? `**${text}**` : text!;
   return result.rounds === 1 ? shown : `${shown} (${low}–${high})`;
 }
 

@@ -4,21 +4,22 @@ import type { Measurement, Row, Scenario } from "../workloads.ts";
 import { CpuHost, VolumeHost } from "./hosts.ts";
 import * as situations from "./situations.ts";
 
+export const P99: Row = { key: "p99Ms", unit: "p99 in ms", digits: 1 };
 const COMMON_ROWS: readonly Row[] = [
   { key: "perSecond", unit: "operations per second", digits: 2, isRate: true },
-  { key: "p99Ms", unit: "p99 in ms", digits: 1 },
+  P99,
   { key: "elections", unit: "elections", digits: 0, isCount: true },
   { key: "lostLeases", unit: "lost leases", digits: 0, isCount: true },
 ];
 const KEPT: Row = { key: "keptPercent", unit: "% of the healthy rate", digits: 0, isRate: true };
 
+/** A run prints all `rows`. The table in the manual has the first one, the p99 latency and the incidents. */
 function scenario(
   name: string,
   title: string,
   measure: Measurement["measure"],
-  { row, ...options }: Partial<Scenario> & { row?: Row } = {},
+  { rows = COMMON_ROWS, ...options }: Partial<Scenario> & { rows?: readonly Row[] } = {},
 ): Scenario {
-  const rows = row === undefined ? COMMON_ROWS : [row, ...COMMON_ROWS];
   const measurements = [{ name: title, rows, measure }];
   return { name, members: 3, isCold: true, hasOneRound: true, measurements, ...options };
 }
@@ -28,7 +29,7 @@ export const DEGRADED_SCENARIOS: readonly Scenario[] = [
     Host: NetworkHost,
     // With its own default, etcd 3.5 would still have the whole log, and would send no snapshot.
     flags: ["--snapshot-count=10000"],
-    row: { key: "seconds", unit: "seconds to catch up", digits: 1 },
+    rows: [{ key: "seconds", unit: "seconds to catch up", digits: 1 }, ...COMMON_ROWS],
   }),
   scenario("slow-syncs", "every sync of every member takes 1.2 s", situations.allSlowDisks),
   scenario("large-puts", "five puts of 1.4 MB at 10 Mbit/s", situations.largePuts, {
@@ -39,7 +40,10 @@ export const DEGRADED_SCENARIOS: readonly Scenario[] = [
   }),
   scenario("cold-list", "a list of 50,000 keys after a reboot", situations.coldList, {
     Host: VolumeHost,
-    row: { key: "seconds", unit: "seconds for the start and the list", digits: 1 },
+    rows: [
+      { key: "seconds", unit: "seconds for the start and the list", digits: 1 },
+      ...COMMON_ROWS,
+    ],
   }),
   scenario("canceled-gets", "gets after a reboot and a canceled burst", situations.canceledGets, {
     Host: VolumeHost,
@@ -55,18 +59,18 @@ export const DEGRADED_SCENARIOS: readonly Scenario[] = [
     "leader-disk",
     "the leader's syncs take 1.2 s",
     situations.oneSlowMember("leader", "disk"),
-    { row: KEPT },
+    { rows: [...COMMON_ROWS, KEPT] },
   ),
   scenario(
     "follower-disk",
     "one follower's syncs take 1.2 s",
     situations.oneSlowMember("follower", "disk"),
-    { row: KEPT },
+    { rows: [...COMMON_ROWS, KEPT] },
   ),
   scenario(
     "follower-link",
     "one follower has 1 Mbit/s",
     situations.oneSlowMember("follower", "link"),
-    { Host: NetworkHost, row: KEPT },
+    { Host: NetworkHost, rows: [...COMMON_ROWS, KEPT] },
   ),
 ];

@@ -1,4 +1,4 @@
-/** The measurements on degraded infrastructure. docs/benchmarks.md describes each of them. */
+/** The measurements on degraded infrastructure. docs/internals/benchmark-method.md describes each of them. */
 import { randomBytes, randomInt } from "node:crypto";
 import { availableParallelism } from "node:os";
 import type { Client } from "../../../../src/client/index.ts";
