@@ -119,7 +119,7 @@ export const incidents: readonly Incident[] = [
       {
         file: "state/machine/replicated-state.ts",
         from: "new StateMachine({ ...parts,",
-        to: "new StateMachine({ ...parts, ...options,",
+        to: "new StateMachine({ ...parts, own: options.own,",
       },
       {
         file: "state/machine/state-machine.ts",
