@@ -24,9 +24,7 @@ export const clusterDivergences: readonly Divergence[] = [
     section: "running",
     topic: "`/health` at the memory limit",
     etcd: "There is no memory limit",
-    cairn:
-      "Fails as long as the member is rejecting all writes. To skip this check, pass " +
-      "`exclude=MEMORY`, `exclude=NOSPACE` or `serializable=true`",
+    cairn: "[Fails](limits.md#memory-limit) while the member rejects all writes",
   },
   {
     id: "lease-checkpoints",

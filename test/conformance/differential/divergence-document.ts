@@ -1,17 +1,17 @@
-// docs/reference/divergence.md is written from the table in divergence.ts: `bun test/conformance/differential/divergence-document.ts`
-// writes it, divergence.test.ts checks that it is up to date.
+// Generates the two pages on differences from etcd from the table in divergence.ts. `npm run docs` writes them, and
+// divergence.test.ts checks that they are up to date.
 
 import { join } from "node:path";
 import { repositoryDirectory } from "../../support/reference.ts";
 import { divergences, SECTIONS } from "./divergence.ts";
 
-export const documentPath = join(repositoryDirectory, "docs", "reference", "divergence.md");
+/** Sections that are on the page for maintainers. All others are in the reference. */
+const INTERNAL_SECTIONS = ["newer", "details"];
 
 const OPENING = `# Where cairn differs from etcd
 
-cairn behaves like etcd 3.7, except for the deliberate differences on this page. The differential tests send the same
-requests to cairn and to etcd 3.5, and fail on any difference that is not listed here. Most of what this page says about
-etcd 3.5 also applies to later versions. These differences are outside those tests:
+cairn behaves like etcd 3.7, except for the deliberate differences on this page. Most of what it says about etcd 3.5 also
+applies to later versions. [Another page](../internals/divergence.md) lists etcd's own changes since 3.5, and minor details.
 
 - cairn and etcd members cannot vote in one cluster, and etcd needs an [export](../guides/migrating-from-etcd.md#roll-back-to-etcd) of cairn's data directory.
 - A write that was applied can [fail with \`DATA_LOSS\`](limits.md#applied-writes-whose-response-fails) if its response cannot be sent.
@@ -19,9 +19,12 @@ etcd 3.5 also applies to later versions. These differences are outside those tes
 - \`--bootstrap-defrag-threshold-megabytes\` only logs the free space, and some other [settings](configuration.md) have no effect.
 `;
 
-/** Details that do not fit into a table cell, by the section that they follow. */
-const NOTES: Readonly<Record<string, string>> = {
-  keys: `### Large revisions
+const INTERNAL_OPENING = `# Further differences from etcd 3.5
+
+The differential tests send the same requests to cairn and to etcd 3.5, and fail on any difference that is listed neither
+here nor in the [reference](../reference/divergence.md).
+
+## Large revisions
 
 If a watcher is up to date when a large revision is written, it receives the whole revision, including \`prev_kv\`, even if
 a compaction follows. The compaction takes effect immediately, but frees no space until such watchers have caught up, or
@@ -34,20 +37,25 @@ Unavailable otherwise. A client that reconnects creates a new watcher, which get
 in etcd.
 
 If a response would exceed 2 GiB and the watcher has not set \`fragment\`, the member cancels the watcher and states the reason.
-`,
-};
+`;
 
 const cell = (text: string) => text.replaceAll("|", "\\|");
 
-export function divergenceDocument(): string {
-  const sections = Object.entries(SECTIONS).map(([section, [title, etcd, cairn]]) => {
-    const rows = divergences
-      .filter((each) => each.section === section)
-      .map((each) => `| ${[each.topic, each.etcd, each.cairn].map(cell).join(" | ")} |`);
-    const table = [`| | ${etcd} | ${cairn} |`, "|---|---|---|", ...rows, ""].join("\n");
-    return [`## ${title}\n`, table, NOTES[section] ?? []].flat().join("\n");
-  });
-  return [OPENING, ...sections].join("\n");
+function sectionTexts(isInternal: boolean): string[] {
+  return Object.entries(SECTIONS)
+    .filter(([section]) => INTERNAL_SECTIONS.includes(section) === isInternal)
+    .map(([section, [title, etcd, cairn]]) => {
+      const rows = divergences
+        .filter((each) => each.section === section)
+        .map((each) => `| ${[each.topic, each.etcd, each.cairn].map(cell).join(" | ")} |`);
+      return [`## ${title}\n`, `| | ${etcd} | ${cairn} |`, "|---|---|---|", ...rows, ""].join("\n");
+    });
 }
 
-if (import.meta.main) await Bun.write(documentPath, divergenceDocument());
+export function divergenceDocuments(): { path: string; text: string }[] {
+  const pathIn = (folder: string) => join(repositoryDirectory, "docs", folder, "divergence.md");
+  return [
+    { path: pathIn("reference"), text: [OPENING, ...sectionTexts(false)].join("\n") },
+    { path: pathIn("internals"), text: [INTERNAL_OPENING, ...sectionTexts(true)].join("\n") },
+  ];
+}

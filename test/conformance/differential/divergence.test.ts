@@ -1,10 +1,10 @@
 import { expect, test } from "bun:test";
 import { readFileSync } from "node:fs";
 import { divergences } from "./divergence.ts";
-import { divergenceDocument, documentPath } from "./divergence-document.ts";
+import { divergenceDocuments } from "./divergence-document.ts";
 
-test("docs/reference/divergence.md says what the table says", () => {
-  expect(readFileSync(documentPath, "utf8")).toBe(divergenceDocument());
+test("the pages on differences from etcd say what the table says", () => {
+  for (const { path, text } of divergenceDocuments()) expect(readFileSync(path, "utf8")).toBe(text);
 });
 
 test("every divergence has an id of its own and says what cairn does", () => {

@@ -8,9 +8,7 @@ export const fileDivergences: readonly Divergence[] = [
     section: "running",
     topic: "`snapshot restore` of a corrupt file",
     etcd: "Leaves files behind, and accepts the file with `--skip-hash-check`",
-    cairn:
-      "Verifies every page and rejects the file, even with `--skip-hash-check`. The command " +
-      "removes its partial output, so that you can run it again",
+    cairn: "Always rejects the file, and leaves nothing behind",
   },
   {
     id: "end-of-etcds-log",

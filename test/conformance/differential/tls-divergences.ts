@@ -12,7 +12,7 @@ export const tlsDivergences: readonly Divergence[] = [
       "Rejected by the TLS library, and members refuse to start with them. As an exception, an " +
       "RSA server certificate works if the client accepts it. OpenSSL templates with " +
       "`keyUsage=keyEncipherment,dataEncipherment` omit `digitalSignature`. `cairn cert fix` " +
-      "[reissues such certificates](../guides/certificates.md)",
+      "[reissues such certificates](../guides/certificates.md#use-certificates-from-another-ca)",
   },
   {
     id: "tls-clients-at-peers",
@@ -38,9 +38,8 @@ export const tlsDivergences: readonly Divergence[] = [
     topic: "Outgoing connections to a member whose certificate is revoked in `--peer-crl-file`",
     etcd: "Are opened, because only incoming connections are checked",
     cairn:
-      "Are rejected, so that the revoked member receives no data. If members have separate " +
-      "client and server certificates, this check also compares the issuer: a revocation list " +
-      "applies only to certificates from the same CA",
+      "Are rejected. With separate client and server certificates, the list applies only to " +
+      "certificates from its own CA",
   },
   {
     id: "tls-files",

@@ -54,7 +54,6 @@ export const DEVELOPER_PAGES: Pages = {
   },
   "docs/concepts/consistency.md": {
     follows: "docs/concepts/transactions.md",
-    steps: { "cairn ctl put": { says: /^color\nred\ncolor\nred$/m } },
   },
   "docs/concepts/quorum.md": { steps: { "cairn server": { until: /ready to serve client/ } } },
   "docs/concepts/compaction.md": {

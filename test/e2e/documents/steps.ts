@@ -141,6 +141,10 @@ const OPERATOR_PAGES: Pages = {
     steps: {
       "cairn cert issue server solo": { says: /^OK$/m },
       "founders=": { says: /^OK$/m },
+      "openssl pkcs12": {
+        answers: ["secret", "secret"],
+        check: "openssl pkcs12 -in root.p12 -passin pass:secret -nodes | grep -c BEGIN | grep -x 2",
+      },
       // A local directory stands for that of the member.
       "for n in": { with: { scp: "cp", "root@10.0.0.$n:/etc/etcd/ssl": "/tmp/ssl" } },
       // The reader renews the certificates on a later day.
@@ -230,9 +234,6 @@ until curl -sf 10.0.0.3:2379/health >/dev/null; do sleep 0.1; done`,
   "docs/guides/tools.md": {
     before: ONE_MEMBER,
     steps: {
-      "cairn ctl history /app/mode": {
-        before: "etcdctl put /app/mode safe; etcdctl put /app/mode fast; etcdctl del /app/mode",
-      },
       "cairn ctl put /app/color": { says: /^moved 1 key/m },
       "cairn ctl export": { says: /^imported 2 keys/m },
       "cairn ctl search": { says: /^\/app\/color/m },
@@ -343,6 +344,7 @@ etcdctl del /app/ --prefix`,
         says: /^wrote 2 keys in one transaction/m,
       },
       "cairn ctl diff": { with: { "10m": "$revision", "1h": "$revision" }, says: /^red$/m },
+      "revision=$(": { says: /^compacted revision \d+$/m },
       "deploy/systemd/install.sh": { elsewhere: systemd },
       "cairn ctl member replace": { elsewhere: systemd },
       "mkdir -p /etc/etcd": { elsewhere: systemd },
