@@ -1,6 +1,6 @@
 /**
- * Compiles the one executable. It is minified, with bytecode and source map; neither .env nor bunfig.toml of the
- * directory it is started in are read, and code is never generated from strings.
+ * Compiles the one executable. It is minified except for its names, with bytecode and source map; neither .env nor
+ * bunfig.toml of the directory it is started in are read, and code is never generated from strings.
  */
 import { mkdirSync, readdirSync, renameSync, rmSync } from "node:fs";
 import { join } from "node:path";
@@ -31,7 +31,9 @@ export function compileExecutable(target: Target | null): string {
     join(root, "src", "cli", "executable.ts"),
     join(root, "src", "cli", "main.ts"),
     "--compile",
-    "--minify",
+    // Identifiers are kept, because profiles and stack traces take their function names from them.
+    "--minify-syntax",
+    "--minify-whitespace",
     "--sourcemap",
     "--bytecode",
     "--splitting",

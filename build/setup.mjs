@@ -12,7 +12,7 @@ import { basename, dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { rejectOldBun } from "./bun-version.mjs";
 
-const OF_MEMBER = ["bun", "cbor-x", "diff", "hono", "pino", "yaml", "zod"];
+const OF_MEMBER = ["bun", "cbor-x", "diff", "hono", "pino", "pprof-format", "yaml", "zod"];
 const CREDENTIAL_LIBRARY = /^(@aws-sdk\/|@smithy\/|@azure\/|google-auth-library$)/;
 
 const root = join(dirname(fileURLToPath(import.meta.url)), "..");

@@ -32,7 +32,7 @@ const below = [
 /** The key is a folder of src. A nested folder that has its own entry is a layer of its own. */
 export const layers: Readonly<Record<string, Layer>> = {
   base: layer([], ["cbor-x/encode", "cbor-x/decode", "diff/lib/diff/array.js", "zod/mini"]),
-  io: layer([]),
+  io: layer([], ["pprof-format"]),
   "io/dns": layer([]),
   api: layer([], ["zod/mini"]),
   raft: layer([]),
@@ -164,6 +164,7 @@ export const openFolders: ReadonlySet<string> = new Set(["base"]);
 export const innerDoors: ReadonlySet<string> = new Set([
   "src/io/bun/index.ts",
   "src/io/bun/log/index.ts",
+  "src/io/bun/profiler/index.ts",
   "src/api/json/index.ts",
   "src/api/answers/index.ts",
   "src/client/public/index.ts",

@@ -47,6 +47,8 @@ import { txnOperation } from "./txn.ts";
 import { Users } from "./users.ts";
 import { watchOperation } from "./watch.ts";
 
+export { profilePart } from "./profile.ts";
+
 export interface RestOptions {
   readonly services: Services;
   readonly clock: Clock;

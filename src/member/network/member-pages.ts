@@ -10,7 +10,7 @@ import {
   gatewayPart,
   versionPart,
 } from "../../http/pages/index.ts";
-import { restPart } from "../../http/rest/index.ts";
+import { profilePart, restPart } from "../../http/rest/index.ts";
 import { debugVariables } from "../monitoring/debug-vars.ts";
 import { ArchiveReader } from "../overview/archive-reader.ts";
 import { readMemberStatus } from "../overview/member-status.ts";
@@ -35,9 +35,14 @@ export function memberPages(parts: PageParts, probes: ProbePages): FetchHandler 
   const tracer = parts.tracing?.tracer ?? null;
   const counters = parts.callCounters;
   const calls = { services, clock, messageBytesMax, policy: member.policy };
+  const ownNames = namesOf(config);
+  if (config["enable-pprof"]) {
+    const record = async (durationMs: number, signal: AbortSignal): Promise<Uint8Array | null> =>
+      (await import("../../io/bun/profiler/index.ts")).recordCpuProfile(durationMs, signal);
+    pages.unshift(profilePart({ ...calls, background, ownNames, access: member.access, record }));
+  }
   if (config["enable-grpc-gateway"]) {
     // Before the checks for etcd's paths: it has its own.
-    const ownNames = namesOf(config);
     const archive = new ArchiveReader(parts);
     const view: MemberView = {
       isSettled: () => member.state.store.isSettled(),

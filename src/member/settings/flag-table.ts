@@ -284,7 +284,7 @@ const monitoring = [
     "public",
     "bool",
     "false",
-    "Allow anyone to read /debug/top while authentication is disabled. Go profiles are not available.",
+    "Serve CPU profiles at /debug/pprof/profile. Without authentication, also open /debug/top to everyone.",
   ),
   row(
     "metrics",

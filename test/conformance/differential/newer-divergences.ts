@@ -129,9 +129,10 @@ export const newerDivergences: readonly Divergence[] = [
     id: "enable-pprof",
     section: "latest",
     topic: "`--enable-pprof`",
-    etcd: "Serves Go's profiles",
+    etcd: "Serves all of Go's profiles to everyone",
     cairn:
-      "No profiles. Without authentication, it opens `/debug/top`, with key names, to everyone",
+      "Serves only CPU profiles, to root or trusted clients. " +
+      "Without authentication, it also opens `/debug/top`, with key names, to everyone",
   },
   {
     id: "order-of-checks",
