@@ -43,6 +43,7 @@ export interface MemberSample {
   readonly snapshotTransfers: readonly SnapshotTransferSample[];
   /** Free space for the database or for the log, whichever is less; undefined if it is unknown. */
   readonly diskFreeBytes: number | undefined;
+  readonly diskNeededBytes: number | undefined;
   /** Description of corruption in the database file, or null. */
   readonly corruption: string | null;
   /** Members whose history differs from this member's. */

@@ -94,6 +94,11 @@ export class DatabaseImage {
     return damage === null ? [] : [`page ${damage.pageId}: ${damage.reason}`];
   }
 
+  /** Returns the size of the pages that the check has found to be in use. */
+  inUseBytes(): number {
+    return this.#check.usedPages * this.#tree.pageBytes;
+  }
+
   close(): void {
     this.#read.close();
     this.#tree.close();

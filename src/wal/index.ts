@@ -5,7 +5,6 @@ export { LogReader } from "./log-reader.ts";
 export { seemsWithoutMembershipChange } from "./membership-look.ts";
 export { makeLogDurable, newestSnapshotMark, readEntries, type StoredEntries } from "./recovery.ts";
 export { RESTART_POINT, refuseFirstRelease } from "./restart-point.ts";
-export { SEGMENT_DISK_SHARE } from "./segment-sizes.ts";
 export type { NewestSnapshot, RaftSnapshot, SnapshotFileContent } from "./snapshot-file.ts";
 export {
   newestSnapshotFile,

@@ -2,6 +2,8 @@
  * Chooses the sizes of segments, which are allocated whole. Small ones keep a small store small, and large ones spare
  * a busy member the syncs of frequent cuts. Every release reads a segment's size from its first batch.
  */
+
+import { SEGMENT_DISK_SHARE } from "../base/disk-budget.ts";
 import { type Disk, leastFreeBytes } from "../io/index.ts";
 import { DEFAULT_SEGMENT_BYTES } from "./format.ts";
 import type { WalOptions } from "./types.ts";
@@ -11,8 +13,6 @@ export const SEGMENT_BYTES_MIN = 250_000;
 const SEGMENT_MS = 60_000;
 /** Duration of a sync from which the additional syncs of a cut can make requests time out. */
 const SLOW_SYNC_MS = 1000;
-/** A segment takes at most this fraction of the space that the log can use. */
-export const SEGMENT_DISK_SHARE: number = 1 / 16;
 
 export class SegmentSizes {
   /** Size of the first segment, and of those of an idle log. */

@@ -99,6 +99,12 @@ const MEMBER_ROWS: readonly Row<MemberSample>[] = [
     (s) => s.diskFreeBytes,
   ],
   [
+    "cairn_disk_needed_bytes",
+    "gauge",
+    "Free disk space that the member should have for the log and a second database. Absent with --in-memory.",
+    (s) => s.diskNeededBytes,
+  ],
+  [
     "cairn_database_corrupt",
     "gauge",
     "Whether this member's database file is known to be corrupt.",

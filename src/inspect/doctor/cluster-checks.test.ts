@@ -686,6 +686,7 @@ const TROUBLES: [string, Partial<ClusterFacts>, [check: string, what: RegExp, re
       report({ diskFreeBytes: 2e6 }),
       [["room", /disk of m3 has only 2\.0 MB/, /Enlarge the disk/]],
     ],
+    ["the member needs less", report({ diskFreeBytes: 2e7, diskNeededBytes: 17e6 }), []],
     ["a small disk has room for a small database", report({ diskFreeBytes: 5e8 }), []],
     [
       "a slow disk",

@@ -120,6 +120,7 @@ export const ownReport = z.object({
   disks: fact(z.array(disk)),
   /** Free space for the database or for the log, whichever is less. */
   diskFreeBytes: number,
+  diskNeededBytes: number,
   /** Age of the oldest write to the log that is not synced. */
   stalledSeconds: number,
   /** 99th percentile of the log's sync latency, estimated from a histogram. */

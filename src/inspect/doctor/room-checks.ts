@@ -1,14 +1,12 @@
 /** Checks the free space of the members' disks, and names what takes the rest. */
 import { byteSizeText } from "../../base/byte-size.ts";
+import { neededDiskBytes } from "../../base/disk-budget.ts";
 import type { ClusterFacts, MemberFacts } from "./cluster-facts.ts";
 import type { Finding } from "./finding.ts";
 import { type ClusterCheck, nameOf, reporting } from "./member-check.ts";
 import { type DiskReport, type MemberReport, UNKNOWN } from "./member-report.ts";
 import { contentsText, DELETE_KEYS, prefixesText, sizesText, stateRemedy } from "./space-advice.ts";
 
-/** Free space that the write-ahead log needs for a few more segments. The alert CairnDiskAlmostFull uses the same. */
-const LOG_RESERVE_BYTES = 256e6;
-const SMALL_LOG_BYTES = 16e6;
 export const FREE_INODES_MIN = 100;
 const MAKE_ROOM =
   "Enlarge the disk, or remove other files from it. Do not delete the member's own files.";
@@ -58,10 +56,9 @@ export function lacksRoom(report: MemberReport): boolean {
   return report.isDiskFull === true || (report.diskFreeBytes ?? Infinity) < neededBytes(report);
 }
 
-function neededBytes({ reclaimableBytes, inUseBytes }: MemberReport): number {
-  // A small disk is enough for a member whose history gives way to it.
-  const logBytes = reclaimableBytes ? Math.max(SMALL_LOG_BYTES, inUseBytes / 4) : Infinity;
-  return Math.min(LOG_RESERVE_BYTES, logBytes) + inUseBytes;
+function neededBytes({ diskNeededBytes, reclaimableBytes, inUseBytes }: MemberReport): number {
+  // Releases before 0.8.0 report no figure. A small disk is enough for them if their history gives way to it.
+  return diskNeededBytes ?? neededDiskBytes(inUseBytes, reclaimableBytes ? 0 : Infinity);
 }
 
 function subjectOf(disk: DiskReport | undefined, memberName: string): string {

@@ -5,6 +5,7 @@
 import { freemem } from "node:os";
 import type { StateHash } from "../../archive/index.ts";
 import { byteSizeText } from "../../base/byte-size.ts";
+import { neededDiskBytes, spareDiskBytes } from "../../base/disk-budget.ts";
 import { type Disk, type DiskSpace, freeMemoryBytes, poll } from "../../io/index.ts";
 import type { Member } from "../../server/index.ts";
 import type { Config } from "../settings/flag-table.ts";
@@ -19,9 +20,6 @@ export interface CopyRequest {
   readonly signal: AbortSignal;
 }
 
-/** Space that the copy leaves to the member: a quarter of the database's size, within these bounds. */
-const SPARE_DISK_BYTES_MIN = 16 << 20;
-const SPARE_DISK_BYTES_MAX = 128 << 20;
 /** Memory of a copy without keys. */
 const COPY_BYTES = 192 << 20;
 const CHECK_INTERVAL_MS = 50;
@@ -47,16 +45,14 @@ export async function restoreCopy(request: CopyRequest): Promise<Omit<StateHash,
   const { options } = member;
   removeCopy(options.disk, config);
   const sizeBytes = member.state.storage.database.sizeBytes();
-  const spareBytes = Math.min(SPARE_DISK_BYTES_MAX, Math.max(SPARE_DISK_BYTES_MIN, sizeBytes / 4));
-  // The copy grows in steps, as the database does.
-  await checkDisk(options, 1.25 * sizeBytes + spareBytes);
+  await checkDisk(options, neededDiskBytes(sizeBytes));
   checkMemory(options, COPY_BYTES + 2 * member.state.store.indexBytes());
   const flags = [
     `--timeline=${timeline}`,
     `--entry=${state.index}`,
     `--revision=${state.revision}`,
   ];
-  const check = (): Promise<void> => checkDisk(options, spareBytes);
+  const check = (): Promise<void> => checkDisk(options, spareDiskBytes(sizeBytes));
   return JSON.parse(await restoreInChildProcess(request, copyDirectory(config), flags, check));
 }
 

@@ -128,6 +128,7 @@ export function ownAnswer(
           : [],
       peerProblems: peerProblemsOf({ member, config, transport }),
       diskFreeBytes: sample.diskFreeBytes,
+      diskNeededBytes: sample.diskNeededBytes,
       stalledSeconds: sample.diskStalledSeconds,
       // The histogram covers the whole life of the process, so it would keep blaming a disk that has recovered.
       syncSeconds: syncSeconds && Math.min(syncSeconds, recentTailSeconds(load)),

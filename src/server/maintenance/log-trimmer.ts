@@ -13,6 +13,7 @@
  * Segments that a past load has left are released when the load has fallen, at a defragmentation and at a stop.
  */
 import type { HeldSpace, MemberInstruments } from "../../api/index.ts";
+import { PEER_LOG_DISK_SHARE } from "../../base/disk-budget.ts";
 import type { Database } from "../../database/index.ts";
 import {
   type Clock,
@@ -78,8 +79,6 @@ const INTERVAL_MS_MIN = 1000;
 const ENTRIES_AT_STOP = 500;
 /** Size of the segments that are worth a snapshot even if their entries are few. */
 const SNAPSHOT_BYTES_MIN = 1_000_000;
-/** Entries for peers take at most this fraction of the space that the log can use. */
-const KEPT_DISK_FRACTION = 1 / 3;
 /** Time over which the load is measured. */
 const LOAD_INTERVAL_MS = 60_000;
 /** The log shrinks if that frees the space which the load would take in this number of intervals. */
@@ -333,7 +332,7 @@ export class LogTrimmer {
     if (limits.isCatchupAutomatic === true) {
       // A follower that needs a snapshot is better than a full disk.
       const roomBytes = (this.#parts.freeBytes?.() ?? Infinity) + wal.sizeBytes;
-      const keptBytes = Math.min(database.sizeBytes(), roomBytes * KEPT_DISK_FRACTION);
+      const keptBytes = Math.min(database.sizeBytes(), roomBytes * PEER_LOG_DISK_SHARE);
       forPeers = Math.max(forPeers, wal.startOfLast(keptBytes));
     }
     const readers = logReaders.filter(

@@ -1,4 +1,6 @@
 /** The volumes of the database and the log, and the age of their latest reading. */
+
+import { neededDiskBytes } from "../../base/disk-budget.ts";
 import type { Database } from "../../database/index.ts";
 import type { Clock, Disk } from "../../io/index.ts";
 import type { WriteAheadLog } from "../../wal/index.ts";
@@ -48,6 +50,13 @@ export class FreeSpace {
 
   leastBytes(): number {
     return Math.min(this.database.availableBytes, this.log.availableBytes);
+  }
+
+  /** Returns the value that `leastBytes` should not fall below. */
+  neededBytes(): number {
+    const { reported } =
+      this.log.availableBytes < this.database.availableBytes ? this.log : this.database;
+    return neededDiskBytes(this.#parts.database.inUseBytes(), reported.capacityBytes || Infinity);
   }
 
   isOutdated(): boolean {

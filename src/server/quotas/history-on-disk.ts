@@ -5,6 +5,8 @@
  * If other files fill the disk of a follower that the cluster can spare, its history is not compacted for that disk,
  * because all members would lose it.
  */
+
+import { HISTORY_DISK_SHARE } from "../../base/disk-budget.ts";
 import type { Database } from "../../database/index.ts";
 import type { SpaceAccount } from "./space-account.ts";
 
@@ -16,7 +18,6 @@ export interface HistoryOnDiskParts {
   readonly isDispensable: () => boolean;
 }
 
-const DISK_FRACTION = 1 / 3;
 /** A compaction starts at this fraction of the limit, because writes continue while it runs. */
 const START_FRACTION = 7 / 8;
 /** Writes wait for it from this fraction on, because commits also need free pages. */
@@ -76,7 +77,7 @@ export class HistoryOnDisk {
   }
 
   #limitBytes(): number {
-    return this.#parts.account.usableDiskBytes() * DISK_FRACTION;
+    return this.#parts.account.usableDiskBytes() * HISTORY_DISK_SHARE;
   }
 
   /** Returns the size up to which history may fill the database. */

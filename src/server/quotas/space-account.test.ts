@@ -1,7 +1,7 @@
 import { describe, expect, test } from "bun:test";
 import { decodePutRequest, encoded, encodePutRequest } from "../../api/index.ts";
 import { utf8 } from "../../base/bytes.ts";
-import { SEGMENT_DISK_SHARE } from "../../wal/index.ts";
+import { SEGMENT_DISK_SHARE } from "../../base/disk-budget.ts";
 import { MemberWorld } from "../testing/member-world.ts";
 import { newTestCall } from "../testing/test-call.ts";
 import { SpaceAccount } from "./space-account.ts";

@@ -6,9 +6,9 @@
  * operator who has deleted and compacted can write again without defragmenting (docs/reference/divergence.md).
  */
 import type { SpaceBreakdown } from "../../api/index.ts";
+import { DISK_RESERVE_BYTES, SEGMENT_DISK_SHARE } from "../../base/disk-budget.ts";
 import type { Database } from "../../database/index.ts";
 import { ROW_OVERHEAD_BYTES, type Store } from "../../mvcc/index.ts";
-import { SEGMENT_DISK_SHARE } from "../../wal/index.ts";
 import type { FreeSpace } from "./free-space.ts";
 import { HistoryLedger } from "./history-ledger.ts";
 import type { Volume } from "./volume.ts";
@@ -38,8 +38,6 @@ const LEASE_BYTES = 80;
 const PAGE_RATIO_MAX = 1.25;
 /** Typical ratio for idempotency records, whose random keys leave pages about two thirds full. */
 const RECORD_PAGE_RATIO = 1.5;
-/** Disk space for the last admitted write, for the log between two trims, and for the pages that commits copy. */
-const RESERVE_BYTES = 5 << 20;
 /** Disk space beside the reserve, for small files. */
 const FREE_BYTES_MIN = 1 << 20;
 /** Size of the row that records the deadline of a deleted key, in pages that are half full. */
@@ -184,12 +182,12 @@ export class SpaceAccount {
   /** Returns the space that a volume needs so that every key can be deleted and compacted. */
   #reserveBytes(volume: Volume): number {
     const { free, store, leases } = this.#parts;
-    if (volume !== free.database) return RESERVE_BYTES;
+    if (volume !== free.database) return DISK_RESERVE_BYTES;
     const tombstoneBytes = store.recordSizes().keyBytes + store.keyCount() * ROW_OVERHEAD_BYTES;
     // A large deletion copies the pages of leases at each spill, and two copies exist at a time.
     const leaseBytes =
       leases.deadlineCount() * DEADLINE_ROW_BYTES + 2 * leases.count() * LEASE_BYTES;
-    return RESERVE_BYTES + tombstoneBytes * PAGE_RATIO_MAX + leaseBytes;
+    return DISK_RESERVE_BYTES + tombstoneBytes * PAGE_RATIO_MAX + leaseBytes;
   }
 
   /** Returns the size of the reserved writes that have not been applied yet. */

@@ -4,6 +4,8 @@
  * The limit also depends on the free disk space, so that a burst waits instead of filling a small disk.
  * A member is also full while its log must shrink first (`quotas/disk-relief.ts`).
  */
+
+import { BACKLOG_DISK_SHARE } from "../../base/disk-budget.ts";
 import { type LogLimits, logLimits } from "./log-limits.ts";
 import type { RaftNode } from "./raft-node.ts";
 
@@ -16,8 +18,6 @@ export interface LogBacklogParts {
   readonly commit: (done: () => void) => void;
 }
 
-/** Fraction of the free disk space that the backlog may take. The log and the database each store it. */
-const DISK_FRACTION = 1 / 8;
 const DISK_BACKLOG_BYTES_MIN = 256 * 1024;
 
 export class LogBacklog {
@@ -54,7 +54,7 @@ export class LogBacklog {
     const freeBytes = freeDiskBytes?.() ?? Infinity;
     const scale = Math.min(
       1,
-      Math.max(DISK_BACKLOG_BYTES_MIN, freeBytes * DISK_FRACTION) / backlogBytes,
+      Math.max(DISK_BACKLOG_BYTES_MIN, freeBytes * BACKLOG_DISK_SHARE) / backlogBytes,
     );
     this.isFull =
       this.disks?.holdsEntries() === true ||

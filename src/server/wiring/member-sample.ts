@@ -37,6 +37,7 @@ export function sampleOf(options: MemberOptions, parts: BuiltParts): MemberSampl
     diskStallsTotal: parts.fitness.syncStallCount,
     diskStalledSeconds: parts.loop.diskStalledMs() / 1000,
     diskFreeBytes: Number.isFinite(diskFreeBytes) ? diskFreeBytes : undefined,
+    diskNeededBytes: Number.isFinite(diskFreeBytes) ? parts.freeSpace.neededBytes() : undefined,
     corruption: parts.corruption.report(),
     divergedIds: parts.divergence.records.peers(),
     databaseRepairsTotal: (options.repairCount ?? 0) + parts.scrubber.metaRepairs,

@@ -2,6 +2,7 @@
 import { byteSizeText } from "../../base/byte-size.ts";
 import { equalBytes } from "../../base/bytes.ts";
 import { parentDirectory } from "../../base/directory-path.ts";
+import { spareDiskBytes } from "../../base/disk-budget.ts";
 import {
   type Allocate,
   attempt,
@@ -10,14 +11,11 @@ import {
   type DiskFile,
   synced,
 } from "../../io/index.ts";
-import { DEFAULT_SEGMENT_BYTES } from "../../wal/index.ts";
 
 /** Bytes between two syncs, so that the last sync is short and does not delay those of the log. */
 const SYNC_EVERY_BYTES = 16 << 20;
 /** The shortest range of zeros that is worth splitting a write for. */
 const ZERO_BLOCK = new Uint8Array(32 * 1024);
-
-const RESERVED_BYTES_MIN = 2 << 20;
 
 export interface StagingDisk {
   readonly disk: Disk;
@@ -32,11 +30,11 @@ export interface StagingDisk {
  * member stops if it cannot write. Code that produces a file of unknown size calls this repeatedly with 0.
  */
 export function checkSpace(staging: StagingDisk, path: string, sizeBytes: number): void {
-  // A small database must still fit on a small disk, where the log's segments are small too.
-  const scaledBytes = sizeBytes > 0 ? Math.max(RESERVED_BYTES_MIN, sizeBytes / 4) : Infinity;
-  const { disk, walSegmentBytes: segmentBytes = DEFAULT_SEGMENT_BYTES } = staging;
-  const reservedBytes = Math.min(segmentBytes, Math.ceil(scaledBytes));
-  const freeBytes = disk.freeBytes(parentDirectory(path)) + (staging.volume?.reservedBytes ?? 0);
+  const { disk, walSegmentBytes = Infinity, volume } = staging;
+  const directory = parentDirectory(path);
+  const capacityBytes = sizeBytes > 0 ? 0 : disk.space?.read(directory).capacityBytes || Infinity;
+  const reservedBytes = Math.min(walSegmentBytes, spareDiskBytes(sizeBytes, capacityBytes));
+  const freeBytes = disk.freeBytes(directory) + (volume?.reservedBytes ?? 0);
   if (freeBytes >= sizeBytes + reservedBytes) return;
   const subject = sizeBytes > 0 ? `a database of ${byteSizeText(sizeBytes)}` : "the new database";
   const detail =

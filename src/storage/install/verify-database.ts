@@ -22,6 +22,7 @@ export interface VerifiedDatabase {
   readonly index: number;
   readonly term: number;
   readonly revision: number;
+  readonly inUseBytes: number;
   readonly members: readonly Member[];
   readonly removed: readonly bigint[];
   readonly label: Uint8Array | null;
@@ -94,6 +95,7 @@ function* verifyImage(image: DatabaseImage, onRow?: RowVisitor): Steps<VerifiedD
     index,
     term,
     revision,
+    inUseBytes: image.inUseBytes(),
     members,
     removed,
     label,

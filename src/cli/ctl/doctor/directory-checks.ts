@@ -1,11 +1,12 @@
 /** Checks of `doctor` for the data directory of a stopped member. */
 
 import { statSync } from "node:fs";
+import { neededDiskBytes } from "../../../base/disk-budget.ts";
 import { type MemberPaths, memberPaths } from "../../../base/member-paths.ts";
 import { rebuildAdvice } from "../../../base/recovery-advice.ts";
 import { shellWord } from "../../../base/shell-word.ts";
 import { type Check, type Finding, FREE_INODES_MIN } from "../../../inspect/doctor/index.ts";
-import { leastFreeBytes } from "../../../io/index.ts";
+import { type DiskSpace, UNKNOWN_SPACE } from "../../../io/index.ts";
 import type { MissingWrites } from "../../../storage/index.ts";
 import { hasPlan, inspect, RepairProblem } from "../../../storage/offline/index.ts";
 import { byteSizeText } from "../../output/index.ts";
@@ -13,10 +14,11 @@ import { type ToolContext, takeStoppedMember } from "../../util/stopped-member.t
 
 export interface DirectoryFacts {
   readonly paths: MemberPaths;
-  /** Infinity if it is unknown. */
-  readonly freeInodes: number;
   readonly mode: number;
-  readonly freeBytes: number | undefined;
+  /** The file systems of the database and the log. */
+  readonly spaces: readonly DiskSpace[];
+  /** 0 if the database cannot be read. */
+  readonly inUseBytes: number;
   readonly hasUnfinishedRepair: boolean;
   /** Reason why the files are not readable as those of a member, or null. */
   readonly problem: string | null;
@@ -28,12 +30,6 @@ export interface DirectoryFacts {
   readonly missingWrites?: MissingWrites | null;
   readonly brokenFiles: readonly string[];
 }
-
-/**
- * Smallest sufficient free space: the log reserves segments of 64 MB, and a snapshot from another
- * member is stored next to the database.
- */
-const FREE_BYTES = 1e9;
 
 export function directoryFacts(
   context: ToolContext,
@@ -47,31 +43,22 @@ export function directoryFacts(
   const common = {
     paths,
     mode: statSync(dataDirectory).mode & 0o777,
-    freeBytes: leastFreeBytes(disk, [dataDirectory, paths.snapshotDirectory, paths.walDirectory]),
-    freeInodes: Math.min(
-      ...[snapshotDirectory, paths.walDirectory].map(
-        (each) => disk.space?.read(each).freeInodes ?? Infinity,
-      ),
+    spaces: [dataDirectory, snapshotDirectory, paths.walDirectory].map(
+      (each) => disk.space?.read(each) ?? UNKNOWN_SPACE,
     ),
     hasUnfinishedRepair: hasPlan(disk, dataDirectory),
     brokenFiles: names.filter((name) => name.endsWith(".broken")),
   };
   try {
     using _member = takeStoppedMember(context, paths, "read");
-    const { damaged, reason, recoversAtStart, missingWrites } = inspect(disk, paths);
-    return {
-      ...common,
-      problem: null,
-      remedy: null,
-      damaged,
-      reason,
-      recoversAtStart,
-      missingWrites,
-    };
+    const inspection = inspect(disk, paths);
+    const { database } = inspection;
+    const inUseBytes = database.kind === "whole" ? database.inUseBytes : 0;
+    return { ...common, ...inspection, inUseBytes, problem: null, remedy: null };
   } catch (error) {
     if (!(error instanceof RepairProblem)) throw error;
     const { message: problem, remedy } = error;
-    return { ...common, problem, remedy, damaged: "nothing", reason: "" };
+    return { ...common, problem, remedy, inUseBytes: 0, damaged: "nothing", reason: "" };
   }
 }
 
@@ -146,8 +133,13 @@ export const DIRECTORY_CHECKS: readonly Check<DirectoryFacts>[] = [
   {
     name: "room",
     question: "Does the disk have enough free space?",
-    look: ({ freeBytes = Infinity, freeInodes }) => {
-      if (freeBytes >= FREE_BYTES && freeInodes >= FREE_INODES_MIN) return [];
+    look: ({ spaces, inUseBytes }) => {
+      const freeInodes = Math.min(...spaces.map((space) => space.freeInodes));
+      const { freeBytes, capacityBytes } = spaces.reduce((a, b) =>
+        b.freeBytes < a.freeBytes ? b : a,
+      );
+      const neededBytes = neededDiskBytes(inUseBytes, capacityBytes || Infinity);
+      if (freeBytes >= neededBytes && freeInodes >= FREE_INODES_MIN) return [];
       const left =
         freeInodes < FREE_INODES_MIN
           ? `${freeInodes} free inodes`

@@ -58,6 +58,7 @@ export function reportOf(
     isDiskFull: flag("cairn_disk_full"),
     disks: disksOf(metrics),
     diskFreeBytes: number("cairn_disk_free_bytes"),
+    diskNeededBytes: number("cairn_disk_needed_bytes"),
     stalledSeconds: number("cairn_disk_stalled_seconds"),
     ...latenciesOf(metrics.histograms(SYNCS)[0], metrics.histograms(ROUND_TRIPS)),
     recentSyncSeconds: UNKNOWN,
