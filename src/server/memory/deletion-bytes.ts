@@ -8,9 +8,9 @@ const HISTORY_BYTES_PER_KEY = 24;
  * is in memory, each deletion also adds a row, which is about as large as the key's part of the index,
  * and another one if the key has a deadline.
  */
-export function deletionBytes(store: Store, deadlineCount: number, isInMemory: boolean): number {
+export function deletionBytes(store: Store, expiringKeys: number, isInMemory: boolean): number {
   const keys = store.keyCount();
   const rowBytes = isInMemory && keys > 0 ? store.indexBytes() / store.indexSize().entries : 0;
-  const deadlineBytes = isInMemory ? Math.min(keys, deadlineCount) * VERSION_DEADLINE_BYTES : 0;
+  const deadlineBytes = isInMemory ? expiringKeys * VERSION_DEADLINE_BYTES : 0;
   return keys * (HISTORY_BYTES_PER_KEY + rowBytes) + deadlineBytes;
 }

@@ -109,7 +109,7 @@ describe("with ten keys in 1,000 bytes of rows, and five leases", () => {
     const account = new SpaceAccount({
       store: gettersOf(facts),
       database: gettersOf(facts),
-      leases: { count: () => 5, deadlineCount: () => 2 },
+      leases: { count: () => 5, expiringKeysMax: () => 2 },
       idempotency: { sizeBytes: () => 400 },
       unappliedBytes: () => facts.unappliedBytes,
       wal: { sizeBytes: MIB, segmentBytesMax: facts.segmentBytesMax },

@@ -8,7 +8,7 @@
 import type { SpaceBreakdown } from "../../api/index.ts";
 import { DISK_RESERVE_BYTES, SEGMENT_DISK_SHARE } from "../../base/disk-budget.ts";
 import type { Database } from "../../database/index.ts";
-import { ROW_OVERHEAD_BYTES, type Store } from "../../mvcc/index.ts";
+import { ROW_OVERHEAD_BYTES, type Store, VERSION_DEADLINE_BYTES } from "../../mvcc/index.ts";
 import type { FreeSpace } from "./free-space.ts";
 import { HistoryLedger } from "./history-ledger.ts";
 import type { Volume } from "./volume.ts";
@@ -22,7 +22,7 @@ export interface SpaceLimits {
 export interface SpaceAccountParts {
   readonly store: Store;
   readonly database: Database;
-  readonly leases: { count(): number; deadlineCount(): number };
+  readonly leases: { count(): number; expiringKeysMax(): number };
   readonly idempotency: { sizeBytes(): number };
   /** Returns the size of the entries that have not been applied yet. */
   readonly unappliedBytes: () => number;
@@ -40,8 +40,6 @@ const PAGE_RATIO_MAX = 1.25;
 const RECORD_PAGE_RATIO = 1.5;
 /** Disk space beside the reserve, for small files. */
 const FREE_BYTES_MIN = 1 << 20;
-/** Size of the row that records the deadline of a deleted key, in pages that are half full. */
-const DEADLINE_ROW_BYTES = 100;
 /** Disk space for each byte of a write: its log entry, its row and the reserve for deleting it. */
 export const DISK_BYTES_PER_BYTE = 3;
 
@@ -186,7 +184,7 @@ export class SpaceAccount {
     const tombstoneBytes = store.recordSizes().keyBytes + store.keyCount() * ROW_OVERHEAD_BYTES;
     // A large deletion copies the pages of leases at each spill, and two copies exist at a time.
     const leaseBytes =
-      leases.deadlineCount() * DEADLINE_ROW_BYTES + 2 * leases.count() * LEASE_BYTES;
+      leases.expiringKeysMax() * VERSION_DEADLINE_BYTES + 2 * leases.count() * LEASE_BYTES;
     return DISK_RESERVE_BYTES + tombstoneBytes * PAGE_RATIO_MAX + leaseBytes;
   }
 

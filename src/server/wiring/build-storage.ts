@@ -58,7 +58,7 @@ export function buildStorage(
     limitBytes,
     readLimit,
     memory: options.memory,
-    deletionBytes: () => deletionBytes(store, state.lessor.deadlineCount(), isInMemory),
+    deletionBytes: () => deletionBytes(store, state.lessor.expiringKeysMax(), isInMemory),
     isInMemory,
     clock,
     logger,

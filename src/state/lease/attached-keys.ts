@@ -39,6 +39,10 @@ export class AttachedKeys {
     this.#hashSeed = hashSeed;
   }
 
+  get count(): number {
+    return this.#byLease.count;
+  }
+
   /** Attaches a key to a lease and detaches it from any other; 0n only detaches it. Returns that other lease, or 0n. */
   attach(key: Uint8Array, id: bigint): bigint {
     if (id === 0n && this.#byLease.count === 0) return 0n;

@@ -137,6 +137,11 @@ export class Lessor {
     return this.#deadlines.count;
   }
 
+  /** Returns an upper bound for the number of keys that have a deadline. One lease may have any number of keys. */
+  expiringKeysMax(): number {
+    return this.#deadlines.count === 0 ? 0 : this.#keys.count;
+  }
+
   get(id: bigint): Readonly<Lease> | undefined {
     return this.#withTimes(this.#leases.get(id));
   }
