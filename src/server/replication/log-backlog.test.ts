@@ -46,7 +46,12 @@ test.each([
   };
   let commits = 0;
   const limits = { memoryLimitBytes: () => Infinity, freeDiskBytes: () => free };
-  const backlog = new LogBacklog({ ...limits, node, commit: () => commits++ });
+  const backlog = new LogBacklog({
+    ...limits,
+    node,
+    diskHoldsEntries: () => false,
+    commit: () => commits++,
+  });
   backlog.update();
   expect([backlog.isFull, backlog.isMemoryFull, commits]).toEqual([isFull, false, +isFull]);
 });
@@ -83,7 +88,7 @@ test("a start with a long unapplied log holds only a part of it in memory", () =
   world.stop();
 });
 
-function newBacklog(freeBytes) {
+function newBacklog(freeBytes, holdsEntries = false) {
   const facts = { bytes: 0, unapplied: 0 };
   const commits = [];
   const node = {
@@ -96,6 +101,7 @@ function newBacklog(freeBytes) {
     node,
     memoryLimitBytes: () => memoryLimitBytes,
     freeDiskBytes: () => freeBytes,
+    diskHoldsEntries: () => holdsEntries,
     commit: (done) => commits.push(done),
   });
   const update = (bytes, unapplied = 0) => {
@@ -131,7 +137,6 @@ describe.each([
 });
 
 test("an empty backlog is full while the disk holds entries back", () => {
-  const { backlog, update } = newBacklog(Infinity);
-  backlog.disks = { holdsEntries: () => true };
+  const { update } = newBacklog(Infinity, true);
   expect(update(0)).toEqual(["isFull", "awaitsDisk"]);
 });

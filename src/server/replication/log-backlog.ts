@@ -13,7 +13,8 @@ export interface LogBacklogParts {
   readonly node: RaftNode;
   /** Returns the memory limit of the process, which may change. */
   readonly memoryLimitBytes: () => number;
-  readonly freeDiskBytes?: () => number;
+  readonly freeDiskBytes: () => number;
+  readonly diskHoldsEntries: () => boolean;
   /** Commits the database, and calls `done` once it is durable. */
   readonly commit: (done: () => void) => void;
 }
@@ -28,8 +29,6 @@ export class LogBacklog {
   isFull = false;
   /** Like `isFull`, but without regard to the disk, which is no reason to reject the writes of clients. */
   isMemoryFull = false;
-  /** Set once the member's account of space exists. */
-  disks: { holdsEntries(): boolean } | null = null;
   /** True while entries wait only because of the disk. */
   awaitsDisk = false;
 
@@ -48,17 +47,14 @@ export class LogBacklog {
 
   /** Called in each turn of the raft loop. */
   update(): void {
-    const { node, commit, freeDiskBytes } = this.#parts;
+    const { node, commit, freeDiskBytes, diskHoldsEntries } = this.#parts;
     const { backlogBytes, resumeBytes, commitBytes } = this.limits;
     const bytes = node.backlogBytes();
-    const freeBytes = freeDiskBytes?.() ?? Infinity;
     const scale = Math.min(
       1,
-      Math.max(DISK_BACKLOG_BYTES_MIN, freeBytes * BACKLOG_DISK_SHARE) / backlogBytes,
+      Math.max(DISK_BACKLOG_BYTES_MIN, freeDiskBytes() * BACKLOG_DISK_SHARE) / backlogBytes,
     );
-    this.isFull =
-      this.disks?.holdsEntries() === true ||
-      bytes > scale * (this.isFull ? resumeBytes : backlogBytes);
+    this.isFull = diskHoldsEntries() || bytes > scale * (this.isFull ? resumeBytes : backlogBytes);
     this.isMemoryFull = bytes > (this.isMemoryFull ? resumeBytes : backlogBytes);
     this.awaitsDisk = this.isFull && !this.isMemoryFull;
     node.raft.setFull(this.isFull);

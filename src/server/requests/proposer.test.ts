@@ -58,6 +58,7 @@ function setup() {
     } as unknown as RaftLoop,
     stateMachine: { appliedIndex: () => state.applied } as unknown as StateMachine,
     queue,
+    diskShortage: () => null,
     headers: new HeaderFactory(
       5n,
       6n,

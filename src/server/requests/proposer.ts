@@ -76,6 +76,7 @@ export interface ProposerParts {
   /** Returns the caller's identity, or an error for an invalid token. */
   readonly identify: (context: CallContext) => Identity | EtcdError;
   readonly memory: Pick<MemoryGuard, "refuse">;
+  readonly diskShortage: () => EtcdError | null;
   readonly applyingSinceMs: ApplyingSinceMs;
   readonly times: Pick<RequestTimes, "command">;
 }
@@ -86,8 +87,6 @@ const errUnknownSupport = new EtcdError(
 );
 
 export class Proposer {
-  /** Set once the member's account of space exists. */
-  disks: { refuse(): EtcdError | null } | null = null;
   readonly #parts: ProposerParts;
   readonly #writer = new ProtoWriter(4096);
   /** Marks this member's commands, so that only it looks for their waiters. */
@@ -110,11 +109,10 @@ export class Proposer {
     call: Waiter & Caller,
     waiter: Waiter = call,
   ): void {
-    const { identify, memory, applyingSinceMs } = this.#parts;
+    const { identify, memory, diskShortage, applyingSinceMs } = this.#parts;
     const { span } = call.context;
     const growthBytes = commandGrowth(kind, request);
-    const shortage =
-      growthBytes > 0 ? (this.disks?.refuse() ?? memory.refuse(call, growthBytes)) : null;
+    const shortage = growthBytes > 0 ? (diskShortage() ?? memory.refuse(call, growthBytes)) : null;
     const asker = shortage ?? identify(call.context);
     if (asker instanceof EtcdError) waiter.fail(asker);
     else if (span === null) this.proposeAs(asker, kind, encode, request, waiter, call);

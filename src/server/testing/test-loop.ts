@@ -32,6 +32,8 @@ export function newTestLoop(parts: Parts): { readonly loop: RaftLoop; readonly r
     backlog: new LogBacklog({
       node,
       memoryLimitBytes: () => Number.POSITIVE_INFINITY,
+      freeDiskBytes: () => Number.POSITIVE_INFINITY,
+      diskHoldsEntries: () => false,
       commit() {},
     }),
     wal: { append: () => {}, flush: (done: () => void) => done() } as unknown as WriteAheadLog,

@@ -12,14 +12,15 @@ import type { PartList } from "./part-list.ts";
 /** Parts that every other part builds on. */
 export type CoreParts = ReturnType<typeof buildCore>;
 
-export function buildCore(options: MemberOptions, events: MemberEvents, parts: PartList) {
-  const later = {} as LaterParts;
+export function buildCore(
+  options: MemberOptions,
+  events: MemberEvents,
+  later: LaterParts,
+  parts: PartList,
+) {
   const storage = buildStorage(options, events, later, parts);
   const requests = buildRequests(options, storage, later, parts);
   const base = { ...storage, ...requests, ...buildSnapshots(options, storage, later, parts) };
   const replicated = { ...base, ...buildReplication(options, events, base, later, parts) };
-  const core = { ...replicated, ...buildProposals(options, replicated, parts) };
-  const { reads, loop, proposer, secondMarks, deadlines } = core;
-  Object.assign(later, { reads, loop, proposer, secondMarks, deadlines } satisfies LaterParts);
-  return core;
+  return { ...replicated, ...buildProposals(options, replicated, later, parts) };
 }

@@ -10,12 +10,14 @@ import { SecondMarks } from "../requests/second-marks.ts";
 import type { ReplicationParts } from "./build-replication.ts";
 import type { RequestParts } from "./build-requests.ts";
 import type { StorageParts } from "./build-storage.ts";
+import type { LaterParts } from "./core-links.ts";
 import { type MemberOptions, requestTimeoutMs } from "./member-options.ts";
 import type { PartList } from "./part-list.ts";
 
 export function buildProposals(
   options: MemberOptions,
   built: StorageParts & RequestParts & ReplicationParts,
+  later: LaterParts,
   parts: PartList,
 ) {
   const { clock, transport, electionTimeoutMs } = options;
@@ -54,6 +56,7 @@ export function buildProposals(
     deadlines: () => deadlines,
     identify: (context) => access.identify(context),
     memory,
+    diskShortage: () => later.disks.refuse(),
     applyingSinceMs: applier.replyingSinceMs,
     times,
   });

@@ -72,6 +72,7 @@ export function buildReplication(
     node,
     memoryLimitBytes: () => memory.limitBytes,
     freeDiskBytes: () => freeSpace.leastBytes(),
+    diskHoldsEntries: () => later.disks.holdsEntries(),
     commit: (done) => committer.commit(done),
   });
   const timeouts = { electionTimeoutMs, requestTimeoutMs: timeoutMs };

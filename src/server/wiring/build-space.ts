@@ -114,8 +114,6 @@ export function buildSpace(
     isConnectedPeer,
   });
   parts.add(disks);
-  core.backlog.disks = disks;
-  proposer.disks = disks;
   const lacksMemory = (): boolean => isInMemory && memory.isShort();
   const reclaimer = new SpaceReclaimer({
     store,

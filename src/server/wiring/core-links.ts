@@ -2,6 +2,7 @@
 
 import type { MembershipChange, SnapshotMetadata } from "../../raft/index.ts";
 import type { Deadlines } from "../lease/deadlines.ts";
+import type { DiskGuard } from "../quotas/disk-guard.ts";
 import type { RaftLoop } from "../replication/raft-loop.ts";
 import type { Reads } from "../replication/reads.ts";
 import type { Proposer } from "../requests/proposer.ts";
@@ -19,11 +20,12 @@ export interface MemberEvents {
   snapshotReceived(metadata: SnapshotMetadata, done: () => void): void;
 }
 
-/** Components that earlier ones call at run time. They must not be accessed until the core is built. */
+/** Components that earlier ones call at run time. They must not be accessed until the member is built. */
 export interface LaterParts {
   readonly reads: Reads;
   readonly loop: RaftLoop;
   readonly proposer: Proposer;
   readonly secondMarks: SecondMarks;
   readonly deadlines: Deadlines;
+  readonly disks: DiskGuard;
 }
