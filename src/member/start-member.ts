@@ -4,7 +4,7 @@ import { endsWithClients, isOpened } from "../base/embedding.ts";
 import { memberPaths } from "../base/member-paths.ts";
 import type { RootLogger } from "../io/bun/log/index.ts";
 import { type DiskError, isNoSpace } from "../io/index.ts";
-import { Member, type MemberEdge, type MemberOptions } from "../server/index.ts";
+import { Member, type MemberEdge, type MemberOptions, type OpenedFiles } from "../server/index.ts";
 import { clearMarker, readMarkers, StartProblem, waitForDatabase } from "../storage/index.ts";
 import type { MemberArchive } from "./archive/archive-member.ts";
 import { unmarkArchived } from "./archive/backlog-file.ts";
@@ -151,13 +151,14 @@ function becomeReady(
   return archive === null ? start() : Promise.race([start(), archive.replaced.then(() => false)]);
 }
 
-/** Opens the member's files and builds its listeners. Nothing runs yet. */
+/** Builds a member on its open files, and its listeners. Nothing runs yet. */
 export function openMember(
   { config, host, peers, managed, createListeners }: Start,
   options: MemberOptions,
+  files: OpenedFiles,
 ): RunningMember {
   const { log } = host;
-  const member = new Member({ ...options, ...peers.settings });
+  const member = new Member(options, files);
   if (host.embedding !== undefined) rejectWithoutPeers(config, member);
   log.info("bootstrap successfully");
   sayFreeSpace(config["bootstrap-defrag-threshold-megabytes"], member.edge, log);

@@ -6,7 +6,7 @@ import { memberPaths } from "../base/member-paths.ts";
 import { takeOnce } from "../base/once.ts";
 import { type Corruption, isCorruption } from "../database/index.ts";
 import { type Clock, type DiskError, isNoSpace, type ProcessMemory, pause } from "../io/index.ts";
-import type { MemberOptions } from "../server/index.ts";
+import { type MemberOptions, openFiles } from "../server/index.ts";
 import { parseInitialCluster } from "../state/cluster/index.ts";
 import { FencedDisk, MemberLocks, readMarkers } from "../storage/index.ts";
 import type { PlannedStart } from "./data/follow-plan.ts";
@@ -256,14 +256,16 @@ export class Supervisor {
       const canRestart = repair !== null && !hasSockets(host);
       // A member that finds corruption while it opens its files closes them again.
       this.#locks.hold();
-      running = openMember(start, {
+      const memberOptions: MemberOptions = {
         ...options,
         ...opening.options,
         takeEarlier: this.#takeEarlier ?? opening.options.takeEarlier,
         onCorruption: repair?.onCorruption,
         onSnapshotTooLarge: canRestart ? () => running.end({ kind: "load-snapshot" }) : undefined,
         repairCount: this.#repairs.count + this.#metaRepairs,
-      });
+        ...start.peers.settings,
+      };
+      running = openMember(start, memberOptions, openFiles(memberOptions, opening.hasLog));
     } catch (error) {
       const recovered = recover(planned, error, repair);
       if (isCorruption(error) && host.embedding === undefined)

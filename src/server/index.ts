@@ -14,5 +14,6 @@ export {
   type MemberOptions,
   requestTimeoutMs,
 } from "./wiring/member-options.ts";
+export { type OpenedFiles, openFiles } from "./wiring/member-state.ts";
 export type { StateFeed } from "./wiring/state-feed.ts";
 export { replaySettingsOf } from "./wiring/state-feed.ts";

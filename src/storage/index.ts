@@ -33,12 +33,8 @@ export { FencedDisk } from "./locks/fenced-disk.ts";
 export { MemberLocks } from "./locks/member-locks.ts";
 export { type Conflict, takeDataDirectory } from "./locks/take-data-directory.ts";
 export { foundingStart, joiningStart, wakingEntries } from "./start/agreed-start.ts";
-export {
-  type BootstrapOptions,
-  type Bootstrapped,
-  bootstrap,
-  hasSegments,
-} from "./start/bootstrap.ts";
+export { bootstrap, hasSegments } from "./start/bootstrap.ts";
+export type { BootstrapOptions, Bootstrapped } from "./start/bootstrap-options.ts";
 export { continueLog } from "./start/continue-cluster.ts";
 export { isIdentityFile } from "./start/database-identity.ts";
 export {

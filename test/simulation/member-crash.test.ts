@@ -13,6 +13,7 @@ import { SimClock } from "../../src/io/testing/sim-clock.ts";
 import { forEachSeed, runs } from "../../src/io/testing/test-seed.ts";
 import { Member } from "../../src/server/index.ts";
 import { testMemberOptions } from "../../src/server/testing/stand-ins.ts";
+import { openFiles } from "../../src/server/wiring/member-state.ts";
 import { simCall } from "./sim-call.ts";
 
 const KEYS = 12;
@@ -59,7 +60,7 @@ class Simulation {
         catchupEntries: 5,
         leaseCheckpoints: true,
       });
-      const member = new Member(options);
+      const member = new Member(options, openFiles(options));
       this.member = member;
       member.start(() => {
         ready = true;

@@ -8,6 +8,7 @@ import { silentLogger } from "../../src/io/index.ts";
 import type { Config } from "../../src/member/settings/index.ts";
 import type { MemberOptions } from "../../src/server/index.ts";
 import { Member } from "../../src/server/index.ts";
+import { openFiles } from "../../src/server/wiring/member-state.ts";
 import { type RemoteCluster, StartProblem } from "../../src/storage/index.ts";
 import { forbidDivergence } from "./forbid-divergence.ts";
 import type { MemberOracles } from "./member-oracles.ts";
@@ -251,7 +252,7 @@ export class SimMember {
     const { process } = this;
     let member: Member;
     try {
-      member = new Member(options);
+      member = new Member(options, openFiles(options));
     } catch (error) {
       if (error instanceof StartProblem) throw new ProcessExit(`refused: ${error.message}`);
       throw error;

@@ -32,6 +32,8 @@ export interface Opening {
   readonly kind: "open";
   /** Options that the plan adds to those of the settings. */
   readonly options: Entered & Pick<MemberOptions, "revisionBump">;
+  /** Whether the member continues a write-ahead log, instead of creating one. */
+  readonly hasLog: boolean;
   /** Null without an archive. */
   readonly archived: ArchivedStart | null;
 }
@@ -134,8 +136,11 @@ export class PlannedStart {
     await this.#ports.closeEntrance?.();
   }
 
-  #open({ revisionBump }: StartPlan, archived: ArchivedStart | null): Opening {
+  #open({ kind, revisionBump }: StartPlan, archived: ArchivedStart | null): Opening {
     const takeEarlier = this.#entered.takeEarlier ?? archived?.takeEarlier;
-    return { kind: "open", options: { ...this.#entered, takeEarlier, revisionBump }, archived };
+    // A restore replaces the files, and leaves no log if the archived cluster had no member yet.
+    const hasLog = kind === "restore" ? hasSegments(this.#options) : this.#local.hasLog!;
+    const options = { ...this.#entered, takeEarlier, revisionBump };
+    return { kind: "open", options, hasLog, archived };
   }
 }

@@ -3,6 +3,7 @@ import { expect, test } from "bun:test";
 import { MemberWorld } from "../testing/member-world.ts";
 import { newTestCall } from "../testing/test-call.ts";
 import { Member } from "../wiring/member.ts";
+import { openFiles } from "../wiring/member-state.ts";
 
 const WAL = "/data/member/wal";
 const SMALLEST_BYTES = 250_000;
@@ -113,7 +114,8 @@ test("a member with a learner keeps as much log as its database has", () => {
 test("a member that is stopped right after each write still applies its retention", () => {
   const world = new MemberWorld({ retention: { mode: "periodic", periodMs: 60_000 } });
   for (let minute = 0; minute < 10; minute++) {
-    world.member = new Member(world.options());
+    const options = world.options();
+    world.member = new Member(options, openFiles(options));
     world.member.start(() => {});
     world.run(0);
     world.put("key");

@@ -8,6 +8,7 @@ import { WriteAheadLog } from "../../wal/index.ts";
 import { MemberWorld } from "../testing/member-world.ts";
 import { newTestCall } from "../testing/test-call.ts";
 import { Member } from "../wiring/member.ts";
+import { openFiles } from "../wiring/member-state.ts";
 import { LogBacklog } from "./log-backlog.ts";
 import { logLimits } from "./log-limits.ts";
 
@@ -76,7 +77,8 @@ test("a start with a long unapplied log holds only a part of it in memory", () =
     world.run();
   }
   log.close();
-  world.member = new Member(world.options());
+  const options = world.options();
+  world.member = new Member(options, openFiles(options));
   const { node } = world.member;
   expect(node.storage.bytes).toBeLessThan(backlogBytes / 2);
   const terms = [0, 29, 30, 60, 100].map((i) => node.storage.termAt(lastIndex + i) - term);

@@ -17,6 +17,7 @@ import { RecordingLogger } from "../../io/testing/recording-logger.ts";
 import type { SimClock } from "../../io/testing/sim-clock.ts";
 import { Member } from "../wiring/member.ts";
 import type { MemberOptions } from "../wiring/member-options.ts";
+import { openFiles } from "../wiring/member-state.ts";
 import { newWorld, testMemberOptions } from "./stand-ins.ts";
 import { newTestCall, type TestCall } from "./test-call.ts";
 
@@ -50,7 +51,8 @@ export class MemberWorld {
   start(): this {
     this.ready = false;
     this.logger = new RecordingLogger();
-    this.member = new Member(this.options());
+    const options = this.options();
+    this.member = new Member(options, openFiles(options));
     this.member.start(() => {
       this.ready = true;
     });

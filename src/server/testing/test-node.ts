@@ -3,7 +3,7 @@
 import { MemoryDisk, silentLogger } from "../../io/index.ts";
 import type { SimClock } from "../../io/testing/sim-clock.ts";
 import { type Configuration, type Entry, RAFT_DEFAULTS } from "../../raft/index.ts";
-import type { Bootstrapped } from "../../storage/start/bootstrap.ts";
+import type { Bootstrapped } from "../../storage/start/bootstrap-options.ts";
 import { RaftNode, type RaftNodeOptions } from "../replication/raft-node.ts";
 
 export const SELF = 7n;

@@ -7,6 +7,7 @@ import { buildSnapshots } from "./build-snapshots.ts";
 import { buildStorage } from "./build-storage.ts";
 import type { LaterParts, MemberEvents } from "./core-links.ts";
 import type { MemberOptions } from "./member-options.ts";
+import type { OpenedFiles } from "./member-state.ts";
 import type { PartList } from "./part-list.ts";
 
 /** Parts that every other part builds on. */
@@ -14,13 +15,18 @@ export type CoreParts = ReturnType<typeof buildCore>;
 
 export function buildCore(
   options: MemberOptions,
+  files: OpenedFiles,
   events: MemberEvents,
   later: LaterParts,
   parts: PartList,
 ) {
-  const storage = buildStorage(options, events, later, parts);
+  const storage = buildStorage(options, files, events, later, parts);
   const requests = buildRequests(options, storage, later, parts);
   const base = { ...storage, ...requests, ...buildSnapshots(options, storage, later, parts) };
   const replicated = { ...base, ...buildReplication(options, events, base, later, parts) };
-  return { ...replicated, ...buildProposals(options, replicated, later, parts) };
+  const core = { ...replicated, ...buildProposals(options, replicated, later, parts) };
+  const { reads, loop, proposer, secondMarks, deadlines } = core;
+  const links: Omit<LaterParts, "disks"> = { reads, loop, proposer, secondMarks, deadlines };
+  Object.assign(later, links);
+  return core;
 }

@@ -10,25 +10,18 @@ import { buildUpkeep } from "./build-upkeep.ts";
 import type { LaterParts, MemberEvents } from "./core-links.ts";
 import { edgeOf } from "./member-edge.ts";
 import type { MemberOptions } from "./member-options.ts";
+import type { OpenedFiles } from "./member-state.ts";
 import { PartList } from "./part-list.ts";
 
 export type MemberParts = ReturnType<typeof buildMember>;
 
-export function buildMember(options: MemberOptions, events: MemberEvents) {
+export function buildMember(options: MemberOptions, files: OpenedFiles, events: MemberEvents) {
   const list = new PartList();
   const later = {} as LaterParts;
-  const core = buildCore(options, events, later, list);
+  const core = buildCore(options, files, events, later, list);
   const upkeep = buildUpkeep(options, core, list);
   const built = { ...core, ...upkeep, ...buildServices(options, core, upkeep, list) };
-  const { reads, loop, proposer, secondMarks, deadlines, disks } = built;
-  Object.assign(later, {
-    reads,
-    loop,
-    proposer,
-    secondMarks,
-    deadlines,
-    disks,
-  } satisfies LaterParts);
+  Object.assign(later, { disks: built.disks } satisfies Partial<LaterParts>);
   const parts = { ...built, ...buildRestores(options, built, list) };
   return { ...parts, list, edge: edgeOf(options, parts) };
 }

@@ -10,19 +10,20 @@ import { Fence } from "../replication/fence.ts";
 import { HeaderFactory } from "../requests/header-factory.ts";
 import type { LaterParts, MemberEvents } from "./core-links.ts";
 import type { MemberOptions } from "./member-options.ts";
-import { openState } from "./member-state.ts";
+import { type OpenedFiles, openState } from "./member-state.ts";
 import type { PartList } from "./part-list.ts";
 
 export type StorageParts = ReturnType<typeof buildStorage>;
 
 export function buildStorage(
   options: MemberOptions,
+  files: OpenedFiles,
   events: MemberEvents,
   later: LaterParts,
   parts: PartList,
 ) {
   const { clock, logger, transport } = options;
-  const state = openState(options, {
+  const state = openState(options, files, {
     postponesCommands: (): boolean => later.deadlines.awaitsClock(),
     commandBefore: (term, command): Uint8Array | null => later.secondMarks.next(term, command),
     prerequisiteOf: (term, command): Uint8Array | null =>

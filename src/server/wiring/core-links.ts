@@ -20,7 +20,7 @@ export interface MemberEvents {
   snapshotReceived(metadata: SnapshotMetadata, done: () => void): void;
 }
 
-/** Components that earlier ones call at run time. They must not be accessed until the member is built. */
+/** Components that earlier ones call at run time. They must not be accessed until they are built. */
 export interface LaterParts {
   readonly reads: Reads;
   readonly loop: RaftLoop;

@@ -13,7 +13,12 @@ import {
   openReplicatedState,
   type ReplicatedState,
 } from "../../state/machine/index.ts";
-import { type Bootstrapped, bootstrap, keepOutFirstRelease } from "../../storage/index.ts";
+import {
+  type BootstrapOptions,
+  type Bootstrapped,
+  bootstrap,
+  keepOutFirstRelease,
+} from "../../storage/index.ts";
 import { openTokens } from "../access/open-tokens.ts";
 import type { TokenProvider } from "../access/token-provider.ts";
 import { logAlarmChange } from "../maintenance/log-alarm-change.ts";
@@ -39,9 +44,12 @@ export interface MemberState extends ReplicatedState {
 /** Supply the entries that a leader inserts before a command. */
 type LeaderHooks = Pick<RaftOptions, "postponesCommands" | "commandBefore" | "prerequisiteOf">;
 
-export function openState(options: MemberOptions, hooks: LeaderHooks = {}): MemberState {
+/** The locked and recovered files of a member, and the instruments that measure them. */
+export type OpenedFiles = Pick<MemberState, "storage" | "instruments">;
+
+export function openFiles(options: MemberOptions, hasLog?: boolean): OpenedFiles {
   const instruments = new MemberInstruments();
-  const storage = bootstrap({
+  const settings: BootstrapOptions = {
     ...options,
     loadedBytesMax: logLimits(options.memoryLimitBytes).windowBytes,
     walObserver: {
@@ -56,7 +64,16 @@ export function openState(options: MemberOptions, hooks: LeaderHooks = {}): Memb
         options.logger.warn("failed to preallocate the next WAL segment; will retry", fields);
       },
     },
-  });
+  };
+  return { storage: bootstrap(settings, hasLog), instruments };
+}
+
+export function openState(
+  options: MemberOptions,
+  files: OpenedFiles,
+  hooks: LeaderHooks = {},
+): MemberState {
+  const { storage, instruments } = files;
   try {
     const state = loadState(options, storage, instruments);
     return { ...state, node: openNode(options, storage, hooks) };

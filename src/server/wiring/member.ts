@@ -26,7 +26,7 @@ import type { RaftNode } from "../replication/raft-node.ts";
 import { buildMember, type MemberParts } from "./build-member.ts";
 import type { MemberEdge } from "./member-edge.ts";
 import { electionTimeoutTicks, type MemberOptions } from "./member-options.ts";
-import { checkpointPath, type MemberState } from "./member-state.ts";
+import { checkpointPath, type MemberState, type OpenedFiles } from "./member-state.ts";
 import { StateFeed } from "./state-feed.ts";
 
 export class Member {
@@ -43,9 +43,9 @@ export class Member {
   /** The downgrade target for which the cluster's version was set. */
   #downgradeTarget = "";
 
-  constructor(options: MemberOptions) {
+  constructor(options: MemberOptions, files: OpenedFiles) {
     this.options = options;
-    this.parts = buildMember(options, {
+    this.parts = buildMember(options, files, {
       applied: () => this.#afterApply(),
       durable: (index, term) => {
         this.#compactLog(index, term);

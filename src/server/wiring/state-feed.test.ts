@@ -3,10 +3,12 @@ import { neededAfter } from "../replication/log-readers.ts";
 import { MemberWorld } from "../testing/member-world.ts";
 import { newWorld, testMemberOptions } from "../testing/stand-ins.ts";
 import { Member } from "./member.ts";
+import { openFiles } from "./member-state.ts";
 
 test("the log is kept for its reader", () => {
   const { disk, clock } = newWorld();
-  const member = new Member(testMemberOptions(disk, clock));
+  const options = testMemberOptions(disk, clock);
+  const member = new Member(options, openFiles(options));
   member.openFeed().keepFor({ neededAfter: () => 7 });
   expect(neededAfter(member.parts.logReaders)).toBe(7);
 });

@@ -10,6 +10,7 @@ import type { SimClock } from "../../io/testing/sim-clock.ts";
 import { newWorld, testMemberOptions } from "../../server/testing/stand-ins.ts";
 import { Member } from "../../server/wiring/member.ts";
 import type { MemberOptions } from "../../server/wiring/member-options.ts";
+import { openFiles } from "../../server/wiring/member-state.ts";
 import { Membership } from "../../state/cluster/index.ts";
 import { bootstrap } from "./bootstrap.ts";
 import { recordRestoredRevision } from "./restored-revision.ts";
@@ -35,7 +36,8 @@ function refusal(work: () => unknown): string {
 /** Returns the disk of a member that ran and was stopped cleanly. */
 function ranBefore(extra: Partial<MemberOptions> = {}) {
   const world = newWorld();
-  const member = new Member(testMemberOptions(world.disk, world.clock, extra));
+  const options = testMemberOptions(world.disk, world.clock, extra);
+  const member = new Member(options, openFiles(options));
   let ready = false;
   member.start(() => {
     ready = true;

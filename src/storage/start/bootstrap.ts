@@ -1,5 +1,5 @@
 /**
- * Decides how a member starts. An existing write-ahead log overrides all initial-* settings,
+ * Opens the files of a member, or creates them. An existing write-ahead log overrides all initial-* settings,
  * because it holds the member's ids. Without a log, the settings define a new member. The start is
  * refused if database and log do not belong together.
  */
@@ -20,14 +20,15 @@ import { DamagedFiles, StartProblem } from "./start-problem.ts";
 import { takeForMember } from "./take-for-member.ts";
 import { refuseUnfinishedRepair } from "./unfinished-repair.ts";
 
-export type { BootstrapOptions, Bootstrapped } from "./bootstrap-options.ts";
-
-export function bootstrap(options: BootstrapOptions): Bootstrapped {
+/** `hasLog` is what the plan of the start has found. It is checked again under the lock. */
+export function bootstrap(
+  options: BootstrapOptions,
+  hasLog: boolean = hasSegments(options),
+): Bootstrapped {
   const { disk, walDirectory } = options;
   refuseUnfinishedRepair(disk, options.dataDirectory);
   const paths = memberPaths(options.dataDirectory, options.walDirectory);
   const { snapshotDirectory, databasePath } = paths;
-  const hasLog = hasSegments(options);
   if (hasLog && !disk.exists(databasePath)) {
     throw new DamagedFiles(`database file (${databasePath}) of the backend is missing`);
   }

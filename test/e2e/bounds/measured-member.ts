@@ -11,6 +11,7 @@ import { makeConfig, noGivenFlags } from "../../../src/member/settings/index.ts"
 import { Member } from "../../../src/server/index.ts";
 import { TEST_AUTH, testMemberOptions } from "../../../src/server/testing/stand-ins.ts";
 import { newTestCall } from "../../../src/server/testing/test-call.ts";
+import { openFiles } from "../../../src/server/wiring/member-state.ts";
 import { WAIT_MS } from "../../support/limits.ts";
 import { Connection } from "./connection.ts";
 import { MeasuredDisk } from "./measured-disk.ts";
@@ -100,7 +101,7 @@ export class MeasuredMember {
       audit: { prefix: "", users: [], methods: [], write() {} },
     });
     this.size = size;
-    this.member = new Member(options);
+    this.member = new Member(options, openFiles(options));
     const { edge } = this.member;
     const edges = makeEdges({
       config,

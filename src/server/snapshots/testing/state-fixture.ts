@@ -13,7 +13,7 @@ import type { HardState, SnapshotMetadata } from "../../../raft/index.ts";
 import type { LogEntry } from "../../../state/machine/index.ts";
 import { ReceivedSnapshots } from "../../../storage/install/received-snapshots.ts";
 import { testMemberOptions } from "../../testing/stand-ins.ts";
-import { type MemberState, openState } from "../../wiring/member-state.ts";
+import { type MemberState, openFiles, openState } from "../../wiring/member-state.ts";
 import { SnapshotReceiver } from "../snapshot-receiver.ts";
 import { SnapshotSender } from "../snapshot-sender.ts";
 import { StateReplacement } from "../state-replacement.ts";
@@ -50,7 +50,7 @@ export class StateFixture {
     this.disk = disk;
     const options = testMemberOptions(disk, this.clock, { pageCacheBytes: 1 << 16 });
     const { clock, background } = this;
-    const state = openState(options);
+    const state = openState(options, openFiles(options));
     this.state = state;
     this.hardState = state.storage.hardState;
     this.state.storage.database.commitInPieces((fire) => clock.soon(fire));
