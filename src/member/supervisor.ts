@@ -31,7 +31,7 @@ interface Pass {
   /** Null until the settings have been checked. */
   files: FencedDisk | null;
   audit: MemberOptions["audit"];
-  /** Set once an abandoned member has been released. Its remaining timers then never fire. */
+  /** Set once the member has been abandoned. Its remaining timers then never fire. */
   isSilenced: boolean;
   /** Null until the member has been opened. */
   running: RunningMember | null;
@@ -162,6 +162,13 @@ export class Supervisor {
       this.#hasPeers = running.member.state.membership.count() > 1;
       this.#hasArchiveBacklog = !this.#hasPeers && running.archive?.isCaughtUp() === false;
       running.abandon(cause);
+      // Only the archiver, and a stop that has already begun, need the member's timers in order to end.
+      if (!running.isStopping) {
+        const { archive } = running;
+        running.archive = null;
+        await archive?.abandon();
+        pass.isSilenced = true;
+      }
       await running.retire();
     }
     const locks = this.#locks;

@@ -227,6 +227,10 @@ export abstract class SupervisedMember {
     });
   }
 
+  get running(): RunningMember | null {
+    return this.#running;
+  }
+
   protected exit(ending: string, reason = ""): void {
     if (!this.isUp) return;
     this.note(`ends: ${ending} ${reason}`);

@@ -111,6 +111,29 @@ test("the timers of a member that was refused space never fire beside its succes
   });
 });
 
+test("neither timers nor the archiver run while the listeners of a refused member close", () => {
+  simulate({ size: 1, hasArchive: true }, async (cluster) => {
+    await cluster.ready();
+    const { member, disk, running } = cluster.leader;
+    const events = [];
+    const { archive, listeners } = running;
+    const [listener] = listeners.client;
+    const [abandon, stop] = [archive.abandon, listener.stop.bind(listener)];
+    archive.abandon = () => abandon().then(() => events.push("archiver ended"));
+    listener.stop = async () => {
+      member.options.clock.setTimer(10, () => events.push("timer fired"));
+      await stop();
+      await cluster.stage.sleep(200);
+      events.push("listener closed");
+    };
+    disk.refuse = (operation) => (operation === "write" ? "ENOSPC" : null);
+    await cluster.put("refused", 10);
+    disk.refuse = () => null;
+    await cluster.until("a restart", () => cluster.restarts === 1);
+    expect(events).toEqual(["archiver ended", "listener closed"]);
+  });
+});
+
 test("the audit log is closed while a member waits for space, after a failed start, and at a stop", () => {
   const open = new Set();
   let written = "";
