@@ -87,6 +87,25 @@ long("the reserve covers one request that deletes very many keys with a TTL", ()
   fillAndEmpty({ size: 1, diskMib: 64 }, 80_000);
 });
 
+long("the reserve covers the expiry of very many keys that share a deadline", () => {
+  simulate({ size: 1, diskMib: 44, flags: COMPACTS }, async (cluster) => {
+    await cluster.ready();
+    const { ID: lease } = await cluster.send("leaseGrant", { TTL: 300, has_deadline: true });
+    for (let first = 0; first < 150_000; first += 5000) {
+      const success = Array.from({ length: 5000 }, (_, i) => ({
+        request_put: { key: utf8(`session/${first + i}`), lease },
+      }));
+      if ((await cluster.send("txn", { success })).error !== null) break;
+    }
+    await fill(cluster);
+    const { store } = cluster.leader.member.state;
+    expect(store.keyCount()).toBeGreaterThan(100_000);
+    await cluster.stage.sleep(310_000);
+    expect([cluster.restarts, store.keyCount() < 1000]).toEqual([0, true]);
+    await cluster.check();
+  });
+});
+
 long.each(SETUPS)("keys can be deleted after another program has filled the disks: %j", (setup) => {
   simulate({ ...setup, diskMib: 40 }, async (cluster) => {
     await cluster.ready();
