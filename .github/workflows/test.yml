@@ -12,7 +12,7 @@ permissions:
 jobs:
   linux:
     runs-on: ubuntu-24.04
-    timeout-minutes: 60
+    timeout-minutes: 90
     # .ci/run installs the reference etcd and the checkers from Debian, as root.
     container:
       image: node:22-bookworm
