@@ -32,8 +32,8 @@ export interface DatabaseOptions {
   readOnly?: boolean;
   /** See `TreeFileOptions`. */
   isSynced?: boolean;
-  /** Called once if the disk fails. The caller ends the member. */
-  onFailure: (error: DiskError) => void;
+  /** Called once if the disk fails. The caller ends the member. Without this option, the error is thrown. */
+  onFailure?: (error: DiskError) => void;
 }
 
 export class Database extends BatchedBuckets {
@@ -65,7 +65,7 @@ export class Database extends BatchedBuckets {
   static *openSteps(options: DatabaseOptions): Steps<Database> {
     const tree = yield* TreeFile.openSteps(options.file, options);
     if (options.readOnly !== true) createBuckets(tree);
-    return new Database(tree, options.onFailure);
+    return new Database(tree, options.onFailure ?? throwError);
   }
 
   private constructor(tree: TreeFile, onFailure: (error: DiskError) => void) {
@@ -411,4 +411,8 @@ export class Database extends BatchedBuckets {
   #callAll(list: (() => void)[]): void {
     for (const done of list.splice(0)) this.#containing(done);
   }
+}
+
+function throwError(error: DiskError): never {
+  throw error;
 }

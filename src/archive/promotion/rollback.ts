@@ -178,11 +178,8 @@ async function uploadBase(
   { mark, replay }: Restored,
   { disk, path }: RestoreOptions,
 ): Promise<void> {
-  const onFailure = (error: unknown): never => {
-    throw error;
-  };
   const file = disk.open(path);
-  const database = Database.open({ file, pageCacheBytes: PAGE_CACHE_BYTES, onFailure });
+  const database = Database.open({ file, pageCacheBytes: PAGE_CACHE_BYTES });
   try {
     const openDatabase = async () => database.openSnapshot();
     const source = { replay, applied: () => mark, openIndex: () => null, openDatabase };

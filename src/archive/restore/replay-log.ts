@@ -121,13 +121,7 @@ function openDatabase(
   file: DiskFile,
   { pageCacheBytes = PAGE_CACHE_BYTES }: ReplayOptions,
 ): Database {
-  return Database.open({
-    file,
-    pageCacheBytes,
-    onFailure: (error) => {
-      throw error;
-    },
-  });
+  return Database.open({ file, pageCacheBytes });
 }
 
 /** Fetches and adopts the image of a restore, and moves it to the path of the database. */

@@ -58,9 +58,6 @@ export class KeyIndexBuilder {
       file: this.#file,
       readOnly: true,
       pageCacheBytes: PAGE_CACHE_BYTES,
-      onFailure: (error) => {
-        throw error;
-      },
     });
     return new StoreLoader({ database, hashSeed: this.#hashSeed });
   }

@@ -23,13 +23,7 @@ export function correctDatabase(
   logger: Logger,
 ): void {
   if (areCorrect(stored, agreed)) return;
-  const database = Database.open({
-    file: disk.open(path),
-    pageCacheBytes: PAGE_CACHE_BYTES,
-    onFailure: (error) => {
-      throw error;
-    },
-  });
+  const database = Database.open({ file: disk.open(path), pageCacheBytes: PAGE_CACHE_BYTES });
   correctMembers(new Membership(database), agreed, logger);
   database.commitToBothMetasNow();
   database.close();

@@ -6,14 +6,7 @@ import { Store } from "../../../mvcc/index.ts";
 const PAGE_CACHE_BYTES = 64 << 20;
 
 export function openFileDatabase(file: DiskFile): Database {
-  return Database.open({
-    file,
-    readOnly: true,
-    pageCacheBytes: PAGE_CACHE_BYTES,
-    onFailure: (error) => {
-      throw error;
-    },
-  });
+  return Database.open({ file, readOnly: true, pageCacheBytes: PAGE_CACHE_BYTES });
 }
 
 export function openFileStore(file: DiskFile, database = openFileDatabase(file)): Store {

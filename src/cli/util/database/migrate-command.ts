@@ -49,13 +49,7 @@ function migrate(context: UtilityContext, flags: FlagSet): void {
   const paths = memberPaths(withoutEndSlash(flags.text("data-dir")), "");
   const log = toolLog(context, "util/migrate");
   using member = takeDatabase(context, paths, "write", flags.number("timeout"));
-  const database = Database.open({
-    file: member.database,
-    pageCacheBytes: PAGE_CACHE_BYTES,
-    onFailure: (error) => {
-      throw error;
-    },
-  });
+  const database = Database.open({ file: member.database, pageCacheBytes: PAGE_CACHE_BYTES });
   const version = database.get("meta", META_STORAGE_VERSION);
   const current =
     version === undefined ? MARKED_MINOR - 1 : Number(utf8Text(version).split(".")[1]);

@@ -106,9 +106,6 @@ function withDatabase<Result>(
   const database = Database.open({
     file: disk.open(target.databasePath),
     pageCacheBytes: PAGE_CACHE_BYTES,
-    onFailure: (error) => {
-      throw error;
-    },
   });
   try {
     return use(database);

@@ -201,9 +201,6 @@ function makeFiles(
   const database = Database.open({
     file: disk.open(databasePath, { create: true }),
     pageCacheBytes: PAGE_CACHE_BYTES,
-    onFailure: (error) => {
-      throw error;
-    },
   });
   database.commitNow();
   database.close();

@@ -76,13 +76,7 @@ function changeDatabase(parts: RestoreParts): { needed: Release; revision: numbe
   const { disk, paths, cluster, revisionBump, log } = parts;
   const file = disk.open(paths.databasePath);
   try {
-    const database = Database.open({
-      file,
-      pageCacheBytes: PAGE_CACHE_BYTES,
-      onFailure: (error) => {
-        throw error;
-      },
-    });
+    const database = Database.open({ file, pageCacheBytes: PAGE_CACHE_BYTES });
     log("Trimming membership information from the backend...");
     for (const bucket of ["members", "members_removed"] as const) clear(database, bucket);
     if (revisionBump > 0) raiseRevision(database, parts);
