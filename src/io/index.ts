@@ -38,7 +38,7 @@ export type { Random } from "./random.ts";
 export { ResponsiveClock } from "./responsive-clock.ts";
 export { RetryingStore } from "./retrying-store.ts";
 export { askAfterSilence } from "./silence.ts";
-export { scratchDisk, synced } from "./syncs.ts";
+export { scratchDisk, synced, withMethods } from "./syncs.ts";
 export { SystemClock } from "./system-clock.ts";
 export { every, pause, poll } from "./timers.ts";
 export type { TokenSigner } from "./token-signer.ts";

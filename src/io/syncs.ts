@@ -15,7 +15,11 @@ export function scratchDisk(disk: Disk): Disk {
   });
 }
 
-function withMethods<Target extends object>(target: Target, methods: Partial<Target>): Target {
+/** Returns a view of `target` in which `methods` take the place of its own. */
+export function withMethods<Target extends object>(
+  target: Target,
+  methods: Partial<Target>,
+): Target {
   return new Proxy(target, {
     get(_, name) {
       const value = Reflect.get(Object.hasOwn(methods, name) ? methods : target, name);

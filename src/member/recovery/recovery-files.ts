@@ -1,5 +1,3 @@
-/** The member's side of the files through which `cairn util recover-quorum` requests a recovery. */
-import { utf8 } from "../../base/bytes.ts";
 import {
   RECOVERY_ACCEPTED,
   RECOVERY_COMPLETED,
@@ -13,7 +11,7 @@ import {
 } from "../../base/member-paths.ts";
 import type { Disk, Logger } from "../../io/index.ts";
 import type { MemberOptions } from "../../server/index.ts";
-import { removeFile } from "../../storage/index.ts";
+import { removeFile, writeTextFile } from "../../storage/index.ts";
 
 export class RecoveryFiles {
   readonly #disk: Disk;
@@ -122,14 +120,7 @@ export class RecoveryFiles {
   }
 
   #write(name: string, text: string): void {
-    const file = this.#disk.open(`${this.#directory}/${name}`, { create: true });
-    try {
-      const bytes = utf8(text);
-      file.truncate(bytes.length);
-      file.writeAt(bytes, 0, bytes.length, 0);
-    } finally {
-      file.close();
-    }
+    writeTextFile(this.#disk, `${this.#directory}/${name}`, text);
   }
 
   /** The command may remove the file at the same time. */

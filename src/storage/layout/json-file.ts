@@ -13,12 +13,14 @@ export function readJsonFile<Value>(
   schema: z.ZodMiniType<Value>,
 ): Value | null {
   const path = `${directory}/${name}`;
-  if (!disk.exists(path)) return null;
+  return disk.exists(path) ? parseStored(readTextFile(disk, path), path, schema) : null;
+}
+
+export function readTextFile(disk: Disk, path: string, bytesMax: number = Infinity): string {
   const file = disk.open(path, { readOnly: true });
   try {
-    const bytes = new Uint8Array(file.sizeBytes());
-    file.readAt(bytes, 0, bytes.length, 0);
-    return parseStored(utf8Text(bytes), path, schema);
+    const bytes = new Uint8Array(Math.min(file.sizeBytes(), bytesMax));
+    return utf8Text(bytes.subarray(0, file.readAt(bytes, 0, bytes.length, 0)));
   } finally {
     file.close();
   }
@@ -26,13 +28,7 @@ export function readJsonFile<Value>(
 
 export function writeJsonFile(disk: Disk, directory: string, name: string, value: object): void {
   const path = `${directory}/${name}`;
-  const file = disk.open(`${path}.next`, { create: true });
-  try {
-    writeText(file, jsonText(value));
-    file.syncNow();
-  } finally {
-    file.close();
-  }
+  writeTextFile(disk, `${path}.next`, jsonText(value), { isSynced: true });
   disk.rename(`${path}.next`, path);
   disk.syncDirectory(directory);
 }
@@ -59,11 +55,17 @@ export async function writeJsonFileInBackground(
   checkActive();
 }
 
-/** Writes a file whose loss in a power failure is harmless, so it is not synced. */
-export function writeTextFile(disk: Disk, path: string, text: string): void {
+/** Writes a file in place. It need not be synced if its loss in a power failure is harmless. */
+export function writeTextFile(
+  disk: Disk,
+  path: string,
+  text: string,
+  { isSynced = false } = {},
+): void {
   const file = disk.open(path, { create: true });
   try {
     writeText(file, text);
+    if (isSynced) file.syncNow();
   } finally {
     file.close();
   }

@@ -4,7 +4,7 @@
  * members only borrow these files.
  */
 import type { MemberPaths } from "../../base/member-paths.ts";
-import type { Disk, DiskFile, OpenOptions } from "../../io/index.ts";
+import { type Disk, type DiskFile, type OpenOptions, withMethods } from "../../io/index.ts";
 import { logLockPath } from "../../wal/index.ts";
 
 export class MemberLocks {
@@ -15,26 +15,12 @@ export class MemberLocks {
   /** Returns a disk that lends the locked files of the member at `paths`. */
   guard(disk: Disk, paths: MemberPaths): Disk {
     const locked = [paths.databasePath, logLockPath(paths.walDirectory)];
-    return {
+    return withMethods(disk, {
       open: (path, options) =>
         locked.includes(path) && options?.readOnly !== true
           ? this.#lend(disk, path, options)
           : disk.open(path, options),
-      exists: (path) => disk.exists(path),
-      existsInBackground: disk.existsInBackground,
-      probe: disk.probe,
-      isDirectory: (path) => disk.isDirectory(path),
-      freeBytes: (directory) => disk.freeBytes(directory),
-      space: disk.space,
-      isMountOrLink: (path) => disk.isMountOrLink(path),
-      list: (path) => disk.list(path),
-      makeDirectory: (path, options) => disk.makeDirectory(path, options),
-      rename: (from, to) => disk.rename(from, to),
-      exchange: (one, other) => disk.exchange(one, other),
-      remove: (path) => disk.remove(path),
-      syncDirectory: (path) => disk.syncDirectory(path),
-      syncDirectoryInBackground: (path, done) => disk.syncDirectoryInBackground(path, done),
-    };
+    });
   }
 
   /** From now on, a file stays open and locked when its borrower closes it. The next `open` lends it again. */

@@ -67,12 +67,16 @@ async function replaceLog(
       vote: isNewTerm ? 0n : own.vote,
       commit: index,
     });
-    await new Promise<void>((resolve, reject) => {
-      log.onFailure = reject;
-      log.flush(resolve);
-    });
+    await flushed(log);
   } finally {
     log.close();
   }
   return path;
+}
+
+export function flushed(log: WriteAheadLog): Promise<void> {
+  return new Promise((resolve, reject) => {
+    log.onFailure = reject;
+    log.flush(resolve);
+  });
 }

@@ -1,13 +1,8 @@
-/**
- * Stores the addresses of the other members for a joining member, in a file beside the log, until
- * its state lists them. After a restart in between, the member can still answer the others. Losing
- * the file loses no data, but the member then waits for ever and has to be removed and added again.
- */
-import { utf8, utf8Text } from "../../base/bytes.ts";
 import { NewerFormat } from "../../base/newer-format.ts";
 import { attempt, type Disk } from "../../io/index.ts";
 import type { PeerAddress } from "../../peer/index.ts";
 import { decodeMember, encodeMember } from "../../state/cluster/index.ts";
+import { readTextFile, writeTextFile } from "../layout/json-file.ts";
 
 const FILE = "joining.json";
 const BYTES_MAX = 1 << 20;
@@ -21,15 +16,9 @@ export function writeJoinRecord(
   const rows = remotes.map(({ id, peerUrls }) =>
     encodeMember({ id, peerUrls, name: "", clientUrls: [], isLearner: false }),
   );
-  const bytes = utf8(rows.map((row) => `${row}\n`).join(""));
+  const text = rows.map((row) => `${row}\n`).join("");
   removeJoinRecord(disk, directory);
-  const file = disk.open(`${directory}/${FILE}`, { create: true });
-  try {
-    file.writeAt(bytes, 0, bytes.length, 0);
-    file.syncNow();
-  } finally {
-    file.close();
-  }
+  writeTextFile(disk, `${directory}/${FILE}`, text, { isSynced: true });
   disk.syncDirectory(directory);
 }
 
@@ -37,18 +26,11 @@ export function writeJoinRecord(
 export function readJoinRecord(disk: Disk, directory: string): PeerAddress[] {
   const path = `${directory}/${FILE}`;
   if (!disk.exists(path)) return [];
-  const file = disk.open(path, { readOnly: true });
-  try {
-    const bytes = new Uint8Array(Math.min(file.sizeBytes(), BYTES_MAX));
-    const length = file.readAt(bytes, 0, bytes.length, 0);
-    const lines = utf8Text(bytes.subarray(0, length)).split("\n");
-    // Later versions begin the file with a line that names its version.
-    if (Number(/^\{"version":(\d+)/.exec(lines[0]!)?.[1] ?? 1) > 1) throw new NewerFormat(path);
-    const members = lines.map(decodeMember).filter((member) => member !== undefined);
-    return members.map(({ id, peerUrls }) => ({ id, peerUrls }));
-  } finally {
-    file.close();
-  }
+  const lines = readTextFile(disk, path, BYTES_MAX).split("\n");
+  // Later versions begin the file with a line that names its version.
+  if (Number(/^\{"version":(\d+)/.exec(lines[0]!)?.[1] ?? 1) > 1) throw new NewerFormat(path);
+  const members = lines.map(decodeMember).filter((member) => member !== undefined);
+  return members.map(({ id, peerUrls }) => ({ id, peerUrls }));
 }
 
 /** Removes the record. If this fails, the record is ignored once the state lists members. */

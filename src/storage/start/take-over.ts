@@ -22,10 +22,10 @@ import { memberPaths } from "../../base/member-paths.ts";
 import {
   type Clock,
   type Disk,
-  type DiskError,
   type Logger,
   listContents,
   moveTree,
+  synced,
 } from "../../io/index.ts";
 import { ASIDE_ENDING, EtcdLog, EtcdProblem, isEtcdLog } from "../../migrate/index.ts";
 import type { Entry } from "../../raft/index.ts";
@@ -34,6 +34,7 @@ import { saveSnapshotFile, WriteAheadLog } from "../../wal/index.ts";
 import { correctDatabase } from "../install/correct-database.ts";
 import { configurationOf } from "../install/snapshot-metadata.ts";
 import { type EtcdState, historyOf, membersOf, readState } from "./etcd-state.ts";
+import { flushed } from "./install-database.ts";
 import { RemovedMember, StartProblem } from "./start-problem.ts";
 import { takeForMember } from "./take-for-member.ts";
 import { checkTakeover } from "./takeover-checks.ts";
@@ -249,13 +250,6 @@ async function writeLog(
   }
 }
 
-function flushed(log: WriteAheadLog): Promise<void> {
-  return new Promise((resolve, reject) => {
-    log.onFailure = reject;
-    log.flush(resolve);
-  });
-}
-
 /** Renames etcd's snapshot files, because cairn's own have the same names. */
 function setSnapshotFilesAside(disk: Disk, directory: string): void {
   for (const name of disk.list(directory)) {
@@ -293,8 +287,5 @@ async function saveMembers(
 ): Promise<void> {
   if (index === 0) return;
   const snapshot = { ...metadata, index, term, configuration: configurationOf(members) };
-  const error = await new Promise<DiskError | null>((done) => {
-    saveSnapshotFile(disk, directory, snapshot, done);
-  });
-  if (error !== null) throw error;
+  await synced((done) => saveSnapshotFile(disk, directory, snapshot, done));
 }

@@ -4,10 +4,9 @@
  * (storage/start/unfinished-repair.ts).
  */
 import * as z from "zod/mini";
-import { utf8, utf8Text } from "../../../base/bytes.ts";
-import { parseStored } from "../../../base/stored-json.ts";
+import { JSON_ID } from "../../../base/json-ids.ts";
 import type { Disk } from "../../../io/index.ts";
-import { hexId } from "../../../state/cluster/index.ts";
+import { readJsonFile, removeFile, writeJsonFile } from "../../layout/json-file.ts";
 import { UNFINISHED_REPAIR_FILE } from "../../start/unfinished-repair.ts";
 import { RepairProblem } from "./repair-problem.ts";
 
@@ -22,77 +21,33 @@ export interface RepairPlan {
   readonly isLearner: boolean;
 }
 
-const BYTES_MAX = 1 << 16;
-
-const id = z.pipe(
-  z.string().check(z.regex(/^[0-9a-f]{1,16}$/)),
-  z.transform((hex) => BigInt(`0x${hex}`)),
-);
 const STORED = z.object({
-  clusterId: id,
-  oldMember: id,
-  newMember: id,
+  clusterId: JSON_ID,
+  oldMember: JSON_ID,
+  newMember: JSON_ID,
   name: z.string(),
   peerUrls: z.array(z.string()),
   isLearner: z.boolean(),
 });
 
 export function hasPlan(disk: Disk, dataDirectory: string): boolean {
-  return disk.exists(planPath(dataDirectory));
+  return disk.exists(`${dataDirectory}/${UNFINISHED_REPAIR_FILE}`);
 }
 
 export function readPlan(disk: Disk, dataDirectory: string): RepairPlan | null {
-  const path = planPath(dataDirectory);
-  if (!disk.exists(path)) return null;
-  const file = disk.open(path, { readOnly: true });
-  const bytes = new Uint8Array(Math.min(file.sizeBytes(), BYTES_MAX));
-  const length = file.readAt(bytes, 0, bytes.length, 0);
-  file.close();
-  const plan = parsePlan(utf8Text(bytes.subarray(0, length)), path);
-  if (plan === null) throw new RepairProblem(`${path} cannot be read`);
-  return plan;
+  try {
+    return readJsonFile(disk, dataDirectory, UNFINISHED_REPAIR_FILE, STORED);
+  } catch (error) {
+    if (!(error instanceof SyntaxError)) throw error;
+    throw new RepairProblem(`${dataDirectory}/${UNFINISHED_REPAIR_FILE} cannot be read`);
+  }
 }
 
 /** Writes the plan atomically; it is durable when the function returns. */
 export function writePlan(disk: Disk, dataDirectory: string, plan: RepairPlan): void {
-  const { name, peerUrls, isLearner } = plan;
-  const text = JSON.stringify({
-    clusterId: hexId(plan.clusterId),
-    oldMember: hexId(plan.oldMember),
-    newMember: hexId(plan.newMember),
-    name,
-    peerUrls,
-    isLearner,
-  });
-  const path = planPath(dataDirectory);
-  const part = `${path}.part`;
-  if (disk.exists(part)) disk.remove(part);
-  const bytes = utf8(`${text}\n`);
-  const file = disk.open(part, { create: true, exclusive: true });
-  try {
-    file.writeAt(bytes, 0, bytes.length, 0);
-    file.syncNow();
-  } finally {
-    file.close();
-  }
-  disk.rename(part, path);
-  disk.syncDirectory(dataDirectory);
+  writeJsonFile(disk, dataDirectory, UNFINISHED_REPAIR_FILE, plan);
 }
 
 export function removePlan(disk: Disk, dataDirectory: string): void {
-  disk.remove(planPath(dataDirectory));
-  disk.syncDirectory(dataDirectory);
-}
-
-function planPath(dataDirectory: string): string {
-  return `${dataDirectory}/${UNFINISHED_REPAIR_FILE}`;
-}
-
-function parsePlan(text: string, path: string): RepairPlan | null {
-  try {
-    return parseStored(text, path, STORED);
-  } catch (error) {
-    if (error instanceof SyntaxError) return null;
-    throw error;
-  }
+  removeFile(disk, dataDirectory, UNFINISHED_REPAIR_FILE);
 }
