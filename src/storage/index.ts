@@ -16,7 +16,7 @@ export {
   storedMembersOf,
 } from "./install/snapshot-metadata.ts";
 export { checkSpace, removeStaged, StagedFile, type StagingDisk } from "./install/staged-file.ts";
-export { switchDatabase, switchDatabaseInBackground } from "./install/switch-database.ts";
+export { switchDatabaseInBackground } from "./install/switch-database.ts";
 export { TransferProgress } from "./install/transfer-progress.ts";
 export { type VerifiedDatabase, verifyDatabase } from "./install/verify-database.ts";
 export {

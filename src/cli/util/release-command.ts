@@ -1,13 +1,9 @@
-/**
- * `release-etcd-files`: deletes the files of etcd that a takeover kept. The member may be running.
- */
-import { withoutEndSlash } from "../../base/directory-path.ts";
-import { memberPaths } from "../../base/member-paths.ts";
-import { DiskError } from "../../io/index.ts";
 import { ASIDE_ENDING, isEtcdLog } from "../../migrate/index.ts";
 import { takeoverPlaces } from "../../storage/index.ts";
-import { type Command, ExitCode, ExitError, type FlagSet, stringFlag } from "../args/index.ts";
+import { type Command, type FlagSet, stringFlag } from "../args/index.ts";
 import type { UtilityContext } from "./context.ts";
+import { fail, withExpectedErrors } from "./expected-errors.ts";
+import { pathsOf } from "./stopped-member.ts";
 
 const LONG = `When a member takes over an etcd data directory, it keeps etcd's log and snapshot files, and adds
 ${ASIDE_ENDING} to their names. These files are no longer used. This command deletes and lists them.`;
@@ -20,26 +16,15 @@ export const releaseCommand: Command<UtilityContext> = {
     { ...stringFlag("data-dir", "the member's data directory"), required: true },
     stringFlag("wal-dir", "the member's --wal-dir, if it has one"),
   ],
-  async run(context, flags) {
-    try {
-      release(context, flags);
-    } catch (error) {
-      if (!(error instanceof DiskError)) throw error;
-      throw new ExitError(ExitCode.error, error.message);
-    }
-  },
+  run: (context, flags) => withExpectedErrors(() => release(context, flags)),
 };
 
 function release({ disk, io }: UtilityContext, flags: FlagSet): void {
-  const [data, wal] = ["data-dir", "wal-dir"].map((name) => withoutEndSlash(flags.text(name)));
-  const { dataDirectory, walDirectory, snapshotDirectory } = memberPaths(data!, wal!);
+  const { dataDirectory, walDirectory, snapshotDirectory } = pathsOf(flags);
   const { staging, aside } = takeoverPlaces(disk, dataDirectory, walDirectory);
   const isOver = disk.exists(walDirectory) && !isEtcdLog(disk, walDirectory);
   if (!isOver || disk.exists(staging)) {
-    throw new ExitError(
-      ExitCode.error,
-      `no cairn member has been started from ${dataDirectory} yet`,
-    );
+    fail(`no cairn member has been started from ${dataDirectory} yet`);
   }
   const kept = disk
     .list(snapshotDirectory)

@@ -2,12 +2,12 @@
  * `snapshot files`: prints the contents of a member's snapshot files. The member may be running.
  */
 import { memberPaths } from "../../base/member-paths.ts";
-import { DiskError } from "../../io/index.ts";
 import { hexId } from "../../state/cluster/index.ts";
 import { readSnapshotFiles, type SnapshotFileContent } from "../../wal/index.ts";
 import { badArguments, ExitCode, ExitError, type FlagSet } from "../args/index.ts";
 import { type JsonText, jsonList, jsonObject, jsonString, tableText } from "../output/index.ts";
 import type { UtilityContext } from "./context.ts";
+import { withExpectedErrors } from "./expected-errors.ts";
 
 const HEADINGS = ["FILE", "INDEX", "TERM", "MEMBER", "CLUSTER", "VOTERS", "LEARNERS"];
 
@@ -16,16 +16,13 @@ export async function printSnapshotFiles(context: UtilityContext, flags: FlagSet
   if (flags.text("data-dir") === "") badArguments("snapshot files requires --data-dir");
   const print = printerOf(flags.text("write-out"));
   const { snapshotDirectory } = memberPaths(flags.text("data-dir"), "");
-  try {
+  await withExpectedErrors(() => {
     const files = readSnapshotFiles(context.disk, snapshotDirectory);
     context.io.stdout.write(print(files));
     if (files.some(({ content }) => typeof content === "string")) {
       throw new ExitError(ExitCode.error, null);
     }
-  } catch (error) {
-    if (!(error instanceof DiskError)) throw error;
-    throw new ExitError(ExitCode.error, error.message);
-  }
+  });
 }
 
 function printerOf(format: string): (files: readonly SnapshotFileContent[]) => string {

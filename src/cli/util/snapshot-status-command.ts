@@ -1,10 +1,10 @@
 /** `snapshot status`, in etcdutl and, for older scripts, in etcdctl. */
 import { DiskError, type DiskFile } from "../../io/index.ts";
+import { type SnapshotStatus, snapshotStatus } from "../../storage/offline/index.ts";
 import { badArguments, ExitCode, ExitError, type FlagSet } from "../args/index.ts";
 import { byteSizeText } from "../output/index.ts";
 import type { UtilityContext } from "./context.ts";
 import { type Fact, factPrinter } from "./facts.ts";
-import { type SnapshotStatus, snapshotStatus } from "./snapshot-status.ts";
 
 const FACTS: readonly Fact<SnapshotStatus>[] = [
   {

@@ -6,8 +6,8 @@ import { join } from "node:path";
 import { utf8 } from "../../base/bytes.ts";
 import { TreeFile } from "../../bbolt/index.ts";
 import { BunDisk, newBunDigest } from "../../io/bun/index.ts";
+import { type SnapshotStatus, snapshotStatus } from "../../storage/offline/index.ts";
 import { runUtility } from "./run-utility.ts";
-import { type SnapshotStatus, snapshotStatus } from "./snapshot-status.ts";
 
 const directory = mkdtempSync(join(tmpdir(), "cairn-status-"));
 afterAll(() => rmSync(directory, { recursive: true }));

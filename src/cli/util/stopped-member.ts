@@ -1,11 +1,18 @@
 /** Gives a command the files of a stopped member, and keeps members and other commands away from them meanwhile. */
-import { dataDirectoryOf, otherOwnerMessage } from "../../base/member-paths.ts";
+
+import { withoutEndSlash } from "../../base/directory-path.ts";
+import {
+  dataDirectoryOf,
+  type MemberPaths,
+  memberPaths,
+  otherOwnerMessage,
+} from "../../base/member-paths.ts";
 import { BunDisk } from "../../io/bun/index.ts";
 import { type Disk, DiskError, type DiskFile } from "../../io/index.ts";
 import { type Conflict, takeDataDirectory } from "../../storage/index.ts";
 import { RepairProblem } from "../../storage/offline/index.ts";
 import { OwnerRecord } from "../../storage/system/index.ts";
-import { ExitCode, ExitError } from "../args/index.ts";
+import { ExitCode, ExitError, type FlagSet } from "../args/index.ts";
 import type { UtilityContext } from "./context.ts";
 
 export interface ToolContext extends Pick<UtilityContext, "disk" | "clock" | "io"> {
@@ -24,6 +31,11 @@ export interface StoppedMember extends Disposable {
   readonly database: DiskFile | null;
   /** The disk on which the command must make its changes to the directory. */
   readonly disk: Disk;
+}
+
+/** Returns the paths that --data-dir and --wal-dir name. */
+export function pathsOf(flags: FlagSet, data = "data-dir", wal = "wal-dir"): MemberPaths {
+  return memberPaths(withoutEndSlash(flags.text(data)), withoutEndSlash(flags.text(wal)));
 }
 
 /**

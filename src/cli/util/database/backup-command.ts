@@ -1,34 +1,19 @@
-/**
- * `backup`: copies the directory of a stopped member, including its log. `--force-new-cluster`
- * starts a cluster of one from the copy. For a running member, a snapshot is the better backup.
- */
-import { withoutEndSlash } from "../../../base/directory-path.ts";
-import { type MemberPaths, memberPaths } from "../../../base/member-paths.ts";
-import { type Disk, listContents } from "../../../io/index.ts";
-import { isEtcdLog } from "../../../migrate/index.ts";
-import { discardLostCommitOfCopy } from "../../../storage/index.ts";
-import {
-  copyBytes,
-  databaseProblem,
-  inspect,
-  loggerOf,
-  type UnfinishedOutput,
-  writeMemberCopy,
-} from "../../../storage/offline/index.ts";
+import { listContents } from "../../../io/index.ts";
+import { backUpMember } from "../../../storage/offline/index.ts";
 import {
   badArguments,
   boolFlag,
   type Command,
-  ExitCode,
-  ExitError,
   type FlagSet,
   stringFlag,
 } from "../../args/index.ts";
 import { goQuoteText } from "../../output/index.ts";
 import type { UtilityContext } from "../context.ts";
+import { fail, withExpectedErrors } from "../expected-errors.ts";
 import { rejectIncompleteCopy } from "../interruptions.ts";
-import { takeDatabase, withExpectedErrors } from "./database-command.ts";
-import { toolLog } from "./tool-log.ts";
+import { pathsOf } from "../stopped-member.ts";
+import { toolLog } from "../tool-log.ts";
+import { takeDatabase } from "./database-command.ts";
 
 export const backupCommand: Command<UtilityContext> = {
   name: "backup",
@@ -50,69 +35,14 @@ with --force-new-cluster. To back up a running member, use \`etcdctl snapshot sa
 
 function backUp(context: UtilityContext, flags: FlagSet): void {
   if (!flags.flag("with-v3")) badArguments("--with-v3=false would leave nothing to copy");
-  const { disk } = context;
-  const path = (name: string): string => withoutEndSlash(flags.text(name));
-  const source = memberPaths(path("data-dir"), path("wal-dir"));
-  const target = memberPaths(path("backup-dir"), path("backup-wal-dir"));
-  const pairs = directoryPairs(source, target);
-  rejectIncompleteCopy(disk, target.dataDirectory);
-  for (const [, to] of pairs) refuseFull(disk, to);
-  using _member = takeDatabase(context, source, "read", flags.number("timeout"));
-  writeMemberCopy(disk, target.dataDirectory, (output) => {
-    for (const [from, to] of pairs) copyDirectory(context, output, from, to);
-    disk.syncDirectory(target.memberDirectory);
-    const logger = loggerOf(toolLog(context, "util/backup"));
-    discardLostCommitOfCopy({ disk, logger }, target.databasePath, target.walDirectory);
-    const problem = startProblem(disk, target);
-    if (problem !== null) {
-      throw new ExitError(ExitCode.error, `no member could start from the copy: ${problem}`);
-    }
-  });
-}
-
-/** Checks the copy instead of the source, which also covers errors in copying it. */
-function startProblem(disk: Disk, copy: MemberPaths): string | null {
-  if (isEtcdLog(disk, copy.walDirectory)) return databaseProblem(disk, copy.databasePath);
-  const { damaged, reason, recoversAtStart } = inspect(disk, copy);
-  return damaged === "nothing" || recoversAtStart ? null : reason;
-}
-
-function directoryPairs(source: MemberPaths, target: MemberPaths): [string, string][] {
-  return [
-    [source.snapshotDirectory, target.snapshotDirectory],
-    [source.walDirectory, target.walDirectory],
-  ];
-}
-
-function refuseFull(disk: Disk, directory: string): void {
-  const names = listContents(disk, directory);
-  if (names.length === 0) return;
-  const found = names.map(goQuoteText).join(" ");
-  const text = `expected ${goQuoteText(directory)} to be empty, got [${found}]`;
-  throw new ExitError(ExitCode.error, text);
-}
-
-function copyDirectory(
-  context: UtilityContext,
-  output: UnfinishedOutput,
-  from: string,
-  to: string,
-): void {
   const { disk, clock } = context;
-  const log = toolLog(context, "util/backup");
-  output.makeDirectory(to);
-  for (const name of listContents(disk, from)) {
-    if (disk.isDirectory(`${from}/${name}`)) continue;
-    const source = disk.open(`${from}/${name}`, { readOnly: true });
-    const target = output.createFile(`${to}/${name}`);
-    try {
-      const sizeBytes = source.sizeBytes();
-      copyBytes({ clock, log, from: source, to: target, sizeBytes, onChunk: () => {} });
-      target.syncNow();
-    } finally {
-      source.close();
-      target.close();
-    }
+  const source = pathsOf(flags);
+  const target = pathsOf(flags, "backup-dir", "backup-wal-dir");
+  rejectIncompleteCopy(disk, target.dataDirectory);
+  for (const directory of [target.snapshotDirectory, target.walDirectory]) {
+    const found = listContents(disk, directory).map(goQuoteText).join(" ");
+    if (found !== "") fail(`expected ${goQuoteText(directory)} to be empty, got [${found}]`);
   }
-  disk.syncDirectory(to);
+  using _member = takeDatabase(context, source, "read", flags.number("timeout"));
+  backUpMember({ disk, clock, log: toolLog(context, "util/backup"), source, target });
 }

@@ -1,14 +1,10 @@
-/**
- * `check v2store`: checks whether the data directory holds keys of etcd's v2 API, which versions
- * from 3.6 on do not support.
- */
-import { withoutEndSlash } from "../../../base/directory-path.ts";
-import { type MemberPaths, memberPaths } from "../../../base/member-paths.ts";
+import type { MemberPaths } from "../../../base/member-paths.ts";
 import type { Disk } from "../../../io/index.ts";
 import { EtcdLog, isEtcdLog, oldDataIn, readSnapshotFile } from "../../../migrate/index.ts";
 import { type Command, ExitCode, ExitError, type FlagSet, stringFlag } from "../../args/index.ts";
 import type { UtilityContext } from "../context.ts";
-import { withExpectedErrors } from "./database-command.ts";
+import { withExpectedErrors } from "../expected-errors.ts";
+import { pathsOf } from "../stopped-member.ts";
 
 export const checkCommand: Command<UtilityContext> = {
   name: "check",
@@ -27,8 +23,7 @@ export const checkCommand: Command<UtilityContext> = {
 };
 
 function checkOldStore({ disk, io }: UtilityContext, flags: FlagSet): void {
-  const [data, wal] = ["data-dir", "wal-dir"].map((name) => withoutEndSlash(flags.text(name)));
-  const paths = memberPaths(data!, wal!);
+  const paths = pathsOf(flags);
   if (!disk.exists(paths.walDirectory)) {
     const text = `open ${paths.walDirectory}: no such file or directory`;
     throw new ExitError(ExitCode.error, text);

@@ -1,13 +1,7 @@
-/**
- * Shared by the commands on a stopped member's database: they lock the file, and report a file that
- * is not a database in one line.
- */
+/** Shared by the commands on a stopped member's database. */
 
-import { TreeDamage } from "../../../bbolt/index.ts";
-import { DatabaseDamage } from "../../../database/index.ts";
-import { DiskError, type DiskFile } from "../../../io/index.ts";
-import { EtcdProblem } from "../../../migrate/index.ts";
-import { missingWritesError, RepairProblem } from "../../../storage/offline/index.ts";
+import type { DiskFile } from "../../../io/index.ts";
+import { missingWritesError } from "../../../storage/offline/index.ts";
 import { durationFlag, ExitCode, ExitError, type FlagSpec } from "../../args/index.ts";
 import type { UtilityContext } from "../context.ts";
 import {
@@ -16,17 +10,6 @@ import {
   type ToolPaths,
   takeStoppedMember,
 } from "../stopped-member.ts";
-
-const EXPECTED = [DiskError, EtcdProblem, TreeDamage, DatabaseDamage, RepairProblem];
-
-export async function withExpectedErrors(run: () => Promise<void> | void): Promise<void> {
-  try {
-    await run();
-  } catch (error) {
-    if (!EXPECTED.some((kind) => error instanceof kind)) throw error;
-    throw new ExitError(ExitCode.error, (error as Error).message);
-  }
-}
 
 /** Flag for the wait until another program releases the file; 0 waits forever. */
 export const timeoutFlag: FlagSpec = {

@@ -1,22 +1,13 @@
-/**
- * `defrag`: rewrites the database of a stopped member, of cairn or etcd, without its free pages.
- * The new file replaces the old one only when it is complete and durable, so a crash leaves one of
- * the two intact.
- */
-
+/** `defrag`: rewrites the database of a stopped member, of cairn or etcd, without its free pages. */
 import { withoutEndSlash } from "../../../base/directory-path.ts";
 import { memberPaths } from "../../../base/member-paths.ts";
-import { TreeCheck, TreeCompact, TreeFile } from "../../../bbolt/index.ts";
-import { attempt, type Disk, type DiskFile } from "../../../io/index.ts";
-import { switchDatabase } from "../../../storage/index.ts";
+import { defragmentDatabase } from "../../../storage/offline/index.ts";
 import { type Command, ExitError, stringFlag } from "../../args/index.ts";
 import { byteSizeText } from "../../output/index.ts";
 import type { UtilityContext } from "../context.ts";
-import { takeDatabase, withExpectedErrors } from "./database-command.ts";
-import { toolLog } from "./tool-log.ts";
-
-const PAGE_CACHE_BYTES = 64 << 20;
-const ENTRIES_PER_STEP = 100_000;
+import { withExpectedErrors } from "../expected-errors.ts";
+import { toolLog } from "../tool-log.ts";
+import { takeDatabase } from "./database-command.ts";
 
 export const defragCommand: Command<UtilityContext> = {
   name: "defrag",
@@ -55,8 +46,7 @@ function defragment(context: UtilityContext, dataDirectory: string, timeoutMs: n
     ["current-db-size-bytes", before],
     ["current-db-size", byteSizeText(before)],
   ]);
-  const after = rewrite(disk, file, `${path}.tmp`);
-  switchDatabase(disk, `${path}.tmp`, path, { keepsIndex: true });
+  const after = defragmentDatabase(disk, file, path);
   log("finished defragmenting directory", [
     ["path", path],
     ["current-db-size-bytes-diff", after - before],
@@ -64,37 +54,4 @@ function defragment(context: UtilityContext, dataDirectory: string, timeoutMs: n
     ["current-db-size", byteSizeText(after)],
     ["took", `${Math.round(clock.monotonicMs() - startMs)}ms`],
   ]);
-}
-
-/** Writes the compacted file and returns its size. */
-function rewrite(disk: Disk, from: DiskFile, path: string): number {
-  if (disk.exists(path)) disk.remove(path);
-  const options = { pageCacheBytes: PAGE_CACHE_BYTES };
-  const source = TreeFile.open(from, { ...options, readOnly: true });
-  const file = disk.open(path, { create: true, exclusive: true });
-  const read = source.beginRead();
-  try {
-    const check = new TreeCheck(read);
-    check.run();
-    if (check.damage !== null) throw check.damage;
-    const target = TreeFile.open(file, { ...options, pageBytes: source.pageBytes });
-    const compact = new TreeCompact(read, target);
-    for (;;) {
-      const progress = compact.step(ENTRIES_PER_STEP);
-      if (progress === "done") break;
-      if (progress === "commit") compact.commitNow();
-    }
-    // If a meta page is lost, the other one must not describe a partial copy.
-    target.beginWrite().commitNow();
-    // Drop the preallocated space, which only a running member needs.
-    file.truncate(target.sizeBytes());
-    file.syncNow();
-    return file.sizeBytes();
-  } catch (error) {
-    attempt(() => disk.remove(path));
-    throw error;
-  } finally {
-    read.close();
-    file.close();
-  }
 }

@@ -4,6 +4,7 @@ import { decodeKeyValue } from "../../../api/index.ts";
 import { concatBytes, utf8 } from "../../../base/bytes.ts";
 import { memberPaths } from "../../../base/member-paths.ts";
 import type { Disk } from "../../../io/index.ts";
+import { openFileStore } from "../../../storage/offline/index.ts";
 import {
   badArguments,
   boolFlag,
@@ -15,8 +16,8 @@ import {
 } from "../../args/index.ts";
 import { prefixRange, singleKey } from "../../output/key-range.ts";
 import type { UtilityContext } from "../context.ts";
-import { failIfWritesAreMissing, takeDatabase, withExpectedErrors } from "./database-command.ts";
-import { openFileStore } from "./file-store.ts";
+import { withExpectedErrors } from "../expected-errors.ts";
+import { failIfWritesAreMissing, takeDatabase } from "./database-command.ts";
 
 export const getCommand: Command<UtilityContext> = {
   name: "get",

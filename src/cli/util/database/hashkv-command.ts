@@ -5,6 +5,7 @@
 import { budget } from "../../../base/budget.ts";
 import type { DiskFile } from "../../../io/index.ts";
 import { KeyValueHashTask, type RevisionProblem } from "../../../mvcc/index.ts";
+import { openFileStore } from "../../../storage/offline/index.ts";
 import {
   badArguments,
   type Command,
@@ -14,9 +15,9 @@ import {
   int64Flag,
 } from "../../args/index.ts";
 import type { UtilityContext } from "../context.ts";
+import { withExpectedErrors } from "../expected-errors.ts";
 import { type Fact, factPrinter } from "../facts.ts";
-import { failIfWritesAreMissing, takeDatabase, withExpectedErrors } from "./database-command.ts";
-import { openFileStore } from "./file-store.ts";
+import { failIfWritesAreMissing, takeDatabase } from "./database-command.ts";
 
 interface FileHash {
   readonly hash: number;

@@ -20,8 +20,9 @@ import {
   stringFlag,
 } from "../../args/index.ts";
 import type { UtilityContext } from "../context.ts";
-import { takeDatabase, withExpectedErrors } from "./database-command.ts";
-import { toolLog } from "./tool-log.ts";
+import { withExpectedErrors } from "../expected-errors.ts";
+import { toolLog } from "../tool-log.ts";
+import { takeDatabase } from "./database-command.ts";
 
 const PAGE_CACHE_BYTES = 1 << 20;
 /** First minor version that stores its number in the file, and the newest version. */

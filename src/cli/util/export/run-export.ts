@@ -4,24 +4,22 @@
  */
 import { withoutEndSlash } from "../../../base/directory-path.ts";
 import { memberPaths } from "../../../base/member-paths.ts";
-import { NewerFormat } from "../../../base/newer-format.ts";
-import { TreeDamage } from "../../../bbolt/index.ts";
-import { DiskError, listContents } from "../../../io/index.ts";
-import { EtcdProblem, isEtcdLog } from "../../../migrate/index.ts";
-import { exportMember, RepairProblem } from "../../../storage/offline/index.ts";
-import { WalDamage } from "../../../wal/index.ts";
-import { badArguments, ExitCode, ExitError, type FlagSet } from "../../args/index.ts";
-import { consoleLine, goQuoteText, type LogLine } from "../../output/index.ts";
+import { listContents } from "../../../io/index.ts";
+import { isEtcdLog } from "../../../migrate/index.ts";
+import { exportMember } from "../../../storage/offline/index.ts";
+import { badArguments, type FlagSet } from "../../args/index.ts";
+import { goQuoteText } from "../../output/index.ts";
 import type { UtilityContext } from "../context.ts";
+import { fail, withExpectedErrors } from "../expected-errors.ts";
 import { rejectIncompleteCopy } from "../interruptions.ts";
-import { takeStoppedMember } from "../stopped-member.ts";
+import { pathsOf, takeStoppedMember } from "../stopped-member.ts";
+import { toolLog } from "../tool-log.ts";
 
 export async function runExport(context: UtilityContext, flags: FlagSet): Promise<void> {
   if (flags.words.length !== 1) badArguments("export requires exactly one argument");
-  const { disk, clock, io } = context;
+  const { disk, clock } = context;
   const output = withoutEndSlash(flags.words[0]!);
-  const [data, wal] = ["data-dir", "wal-dir"].map((name) => withoutEndSlash(flags.text(name)));
-  const source = memberPaths(data!, wal!);
+  const source = pathsOf(flags);
   rejectIncompleteCopy(disk, output);
   if (
     disk.exists(output) &&
@@ -40,26 +38,12 @@ export async function runExport(context: UtilityContext, flags: FlagSet): Promis
   if (isEtcdLog(disk, source.walDirectory)) {
     fail(`${goQuoteText(source.dataDirectory)} is already an etcd data directory`);
   }
-  const log = (message: string, fields: LogLine["fields"] = []): void => {
-    const line = { level: "info", caller: "util/export", message, fields } as const;
-    io.stderr.write(consoleLine(clock.wallMs(), line));
-  };
-  try {
+  const log = toolLog(context, "util/export");
+  await withExpectedErrors(() => {
     using _member = takeStoppedMember(context, source, "read");
     exportMember({ disk, clock, log, source, target: memberPaths(output, "") });
-    if (wal !== "") log("the new directory contains the log, so start etcd without --wal-dir");
-  } catch (error) {
-    if (!isExpected(error)) throw error;
-    fail(error.message);
+  });
+  if (flags.text("wal-dir") !== "") {
+    log("the new directory contains the log, so start etcd without --wal-dir");
   }
-}
-
-function isExpected(error: unknown): error is Error {
-  return [DiskError, EtcdProblem, NewerFormat, RepairProblem, TreeDamage, WalDamage].some(
-    (kind) => error instanceof kind,
-  );
-}
-
-function fail(message: string): never {
-  throw new ExitError(ExitCode.error, message);
 }

@@ -2,11 +2,9 @@
 import { ArchiveProblem, indexPathOf } from "../../../archive/index.ts";
 import { parentDirectory, withoutEndSlash } from "../../../base/directory-path.ts";
 import { type MemberPaths, memberPaths, UNFINISHED_RESTORE } from "../../../base/member-paths.ts";
-import { NewerFormat } from "../../../base/newer-format.ts";
 import {
   containsMountOrLink,
   type Disk,
-  DiskError,
   listContents,
   moveTree,
   ObjectStoreError,
@@ -18,28 +16,18 @@ import {
   initialClusterOf,
   parseInitialCluster,
 } from "../../../state/cluster/index.ts";
-import { StartProblem } from "../../../storage/index.ts";
 import {
   type CommandLog,
   handleSignals,
-  RestoreProblem,
   restoreMember,
   type UnfinishedOutput,
 } from "../../../storage/offline/index.ts";
-import { ExitCode, ExitError, type FlagSet } from "../../args/index.ts";
-import { consoleLine, goQuoteText } from "../../output/index.ts";
+import type { FlagSet } from "../../args/index.ts";
+import { goQuoteText } from "../../output/index.ts";
 import type { UtilityContext } from "../context.ts";
+import { fail, isExpected } from "../expected-errors.ts";
 import { removeUnlessFinished } from "../interruptions.ts";
-
-const CALLER = "util/restore";
-const EXPECTED_ERRORS = [
-  ArchiveProblem,
-  DiskError,
-  NewerFormat,
-  ObjectStoreError,
-  RestoreProblem,
-  StartProblem,
-];
+import { toolLog } from "../tool-log.ts";
 
 export interface NewMember {
   readonly name: string;
@@ -66,10 +54,7 @@ export async function newMemberOf(context: UtilityContext, flags: FlagSet): Prom
 
 /** Logs to stderr as etcdutl does. */
 export function restoreLogOf(context: UtilityContext): CommandLog {
-  return (message, fields = []) => {
-    const line = { level: "info", caller: CALLER, message, fields } as const;
-    context.io.stderr.write(consoleLine(context.clock.wallMs(), line));
-  };
+  return toolLog(context, "util/restore");
 }
 
 /**
@@ -112,8 +97,8 @@ export async function writeRestored(
   try {
     await removeUnlessFinished(disk, write);
   } catch (error) {
-    const isExpected = EXPECTED_ERRORS.some((kind) => error instanceof kind);
-    if (!(error instanceof Error && isExpected)) throw error;
+    const isOfArchive = error instanceof ArchiveProblem || error instanceof ObjectStoreError;
+    if (!isOfArchive && !isExpected(error)) throw error;
     fail(error.message);
   }
 }
@@ -161,8 +146,4 @@ function isVacant(disk: Disk, path: string, allowed: readonly string[] = []): bo
     const child = `${path}/${name}`;
     return allowed.includes(name) || (containsMountOrLink(disk, child) && isVacant(disk, child));
   });
-}
-
-function fail(message: string): never {
-  throw new ExitError(ExitCode.error, message);
 }

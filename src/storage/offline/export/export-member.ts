@@ -27,7 +27,7 @@ import { discardLostCommitOfCopy } from "../../start/lost-commit.ts";
 import { databaseProblem } from "../check-database.ts";
 import type { CommandLog } from "../command-log.ts";
 import { loggerOf } from "../command-log.ts";
-import { copyBytes } from "../copy-bytes.ts";
+import { copyFile } from "../copy-bytes.ts";
 import { type UnfinishedOutput, writeMemberCopy } from "../unfinished-output.ts";
 import { removeCheckpoints } from "./lease-checkpoints.ts";
 import { convertRemainingLog, type RemainingLog } from "./remaining-log.ts";
@@ -55,7 +55,7 @@ export function exportMember(parts: ExportParts): void {
     for (const directory of [target.snapshotDirectory, target.walDirectory]) {
       output.makeDirectory(directory);
     }
-    copyDatabase(parts, output);
+    copyFile(parts, output, parts.source.databasePath, target.databasePath);
     const logger = loggerOf(parts.log);
     discardLostCommitOfCopy({ disk, logger }, target.databasePath, parts.source.walDirectory);
     const problem = databaseProblem(disk, target.databasePath);
@@ -81,21 +81,6 @@ export function exportMember(parts: ExportParts): void {
       disk.syncDirectory(directory);
     }
   });
-}
-
-function copyDatabase(
-  { disk, clock, log, source, target }: ExportParts,
-  output: UnfinishedOutput,
-): void {
-  const from = disk.open(source.databasePath, { readOnly: true });
-  const to = output.createFile(target.databasePath);
-  try {
-    copyBytes({ clock, log, from, to, sizeBytes: from.sizeBytes(), onChunk: () => {} });
-    to.syncNow();
-  } finally {
-    from.close();
-    to.close();
-  }
 }
 
 /** Opens the copy for the duration of `use`. Changes that it does not commit are discarded. */

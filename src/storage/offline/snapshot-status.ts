@@ -9,7 +9,7 @@ import { crc32c } from "../../base/crc32c.ts";
 import { type BucketReader, TreeCheck, TreeDamage, TreeFile } from "../../bbolt/index.ts";
 import { DatabaseDamage, META_STORAGE_VERSION } from "../../database/index.ts";
 import type { DiskFile, NewDigest } from "../../io/index.ts";
-import { openFileStore } from "./database/file-store.ts";
+import { openFileStore } from "./file-store.ts";
 
 const PAGE_CACHE_BYTES = 16 * 1024 * 1024;
 const CHUNK_BYTES = 1 << 20;

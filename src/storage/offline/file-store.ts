@@ -1,7 +1,7 @@
 /** Opens the keys of a database file or snapshot as a read-only store. */
-import { Database } from "../../../database/index.ts";
-import type { DiskFile } from "../../../io/index.ts";
-import { Store } from "../../../mvcc/index.ts";
+import { Database } from "../../database/index.ts";
+import type { DiskFile } from "../../io/index.ts";
+import { Store } from "../../mvcc/index.ts";
 
 const PAGE_CACHE_BYTES = 64 << 20;
 
