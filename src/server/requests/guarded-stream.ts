@@ -60,10 +60,14 @@ export class GuardedStream implements StreamCall<unknown> {
   }
 
   get sendPart(): StreamCall<unknown>["sendPart"] {
-    return this.#call.sendPart === undefined ? undefined : this.#sendPart;
+    return this.#call.sendPart === undefined ? undefined : this.sendPieces;
   }
 
-  #sendPart(pieces: readonly Uint8Array[], restBytes: number, measuredBytes?: number): boolean {
+  protected sendPieces(
+    pieces: readonly Uint8Array[],
+    restBytes: number,
+    measuredBytes?: number,
+  ): boolean {
     return this.#mayGoOn() && this.#call.sendPart!(pieces, restBytes, measuredBytes);
   }
 
