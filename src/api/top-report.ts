@@ -40,7 +40,7 @@ export interface SpaceUse {
   readonly name: string;
   readonly bytes: number;
   /** Change within `growthSeconds`. Members of older releases do not tell it. */
-  readonly grownBytes?: number;
+  readonly grownBytes?: number | undefined;
   readonly keys: number;
 }
 

@@ -17,6 +17,7 @@ export function verifyFailure(why: string): string {
   return `tls: failed to verify certificate: x509: ${why}`;
 }
 
+export const NOT_TLS = "tls: first record does not look like a TLS handshake";
 const UNKNOWN_AUTHORITY = "certificate signed by unknown authority";
 const EXPIRED = "certificate has expired or is not yet valid";
 
@@ -39,8 +40,8 @@ const REASONS: Readonly<Record<string, string>> = {
   PEER_DID_NOT_RETURN_A_CERTIFICATE: "tls: client didn't provide a certificate",
   KEY_USAGE_BIT_INCORRECT:
     "the remote certificate's key usage lacks digitalSignature; reissue the certificate with that usage",
-  HTTP_REQUEST: "tls: first record does not look like a TLS handshake",
-  WRONG_VERSION_NUMBER: "tls: first record does not look like a TLS handshake",
+  HTTP_REQUEST: NOT_TLS,
+  WRONG_VERSION_NUMBER: NOT_TLS,
   UNSUPPORTED_PROTOCOL: "tls: client offered only unsupported versions",
   NO_SHARED_CIPHER: "tls: no cipher suite supported by both client and server",
 };

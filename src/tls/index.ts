@@ -7,7 +7,7 @@ export { clientIdentity } from "./client-identity.ts";
 export type { DialingTls } from "./client-material.ts";
 export { dialingTls } from "./client-material.ts";
 export type { HandshakeError } from "./handshake-error.ts";
-export { handshakeErrorText } from "./handshake-error.ts";
+export { handshakeErrorText, NOT_TLS } from "./handshake-error.ts";
 export {
   type CertificateUse,
   hostsExtension,

@@ -1,7 +1,8 @@
 /** Schema of the response of /status. */
 import * as z from "zod/mini";
+import { PEER_CAUSES } from "../../base/causes.ts";
 
-const archiveConflict = z.strictObject({
+const archiveConflict = z.object({
   kind: z
     .enum(["replaced", "ahead"])
     .check(
@@ -35,7 +36,7 @@ export const management = z.strictObject({
     .optional(z.boolean())
     .check(z.describe("True if peers need neither a certificate nor a join secret.")),
   otherCluster: z
-    .optional(z.strictObject({ id: z.string(), member: z.string() }))
+    .optional(z.object({ id: z.string(), member: z.string() }))
     .check(z.describe("Another cluster with the same token that this member has met.")),
   yieldsTo: z
     .optional(z.string())
@@ -63,6 +64,9 @@ export const peerProblem = z.strictObject({
   error: z
     .string()
     .check(z.describe("Why the latest connection failed. Empty for this member itself.")),
+  cause: z
+    .optional(z.enum(PEER_CAUSES))
+    .check(z.describe("The kind of the error, if it is known.")),
   moved: z
     .optional(
       z.object({ registeredUrls: z.array(z.string()), advertisedUrls: z.array(z.string()) }),

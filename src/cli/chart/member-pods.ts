@@ -1,5 +1,5 @@
 /** Reads the flags and the HTTP pages of the members' pods. */
-import { WAITING } from "../ctl/doctor/waiting-members.ts";
+import { waitingOfText } from "../../inspect/doctor/index.ts";
 import type { Pod } from "./kubernetes.ts";
 import type { Hook } from "./release.ts";
 
@@ -28,5 +28,8 @@ export function schedulingError({ metadata, status }: Pod): string | undefined {
 
 /** Whether the member has never started, or says that it has no data. */
 export async function isEmpty(hook: Hook, pod: Pod): Promise<boolean> {
-  return pod.status.phase === "Pending" || WAITING.test(await hook.page(pod, "/readyz"));
+  return (
+    pod.status.phase === "Pending" ||
+    waitingOfText(await hook.page(pod, "/readyz"))?.cause === "no-data"
+  );
 }

@@ -1,4 +1,5 @@
 /** Requests an HTTP page of a member, such as its metrics. */
+import { WAITING_HEADER } from "../../base/causes.ts";
 import {
   dialFailureText,
   type Endpoint,
@@ -19,6 +20,8 @@ export interface MemberPage {
    * Member's clock in milliseconds since 1970, in whole seconds; null if the answer has no date.
    */
   readonly dateMs: number | null;
+  /** The value of `WAITING_HEADER`. */
+  readonly waiting?: string;
 }
 
 /** Takes the same route as gRPC: through the proxy of the context's environment, or else directly. */
@@ -49,6 +52,7 @@ export async function memberPage(
       status: response.status,
       text: await response.text(),
       dateMs: Number.isNaN(dateMs) ? null : dateMs,
+      waiting: response.headers.get(WAITING_HEADER) ?? "",
     };
   } catch (error) {
     return { status: 0, text: failureText(parsed.endpoint, error as FetchError), dateMs: null };

@@ -1,5 +1,7 @@
 /** Restores the running cluster in steps: begin, upload, read the preview, and commit or abandon. */
+
 import * as z from "zod/mini";
+import { restoreStatus } from "../../api/answers/restore-status.ts";
 import {
   RESTORE_CHUNK_BYTES_MAX,
   RESTORE_ID,
@@ -25,19 +27,7 @@ const described = {
     404: "There is no restore with this ID.",
     503: "The cluster has no leader, or the member that began the restore is unreachable.",
   },
-  result: z.strictObject({
-    id: z.string(),
-    phase: z.enum(RESTORE_PHASES),
-    doneBytes: z.int(),
-    totalBytes: z.int(),
-    hasArchive: z.boolean(),
-    warnings: z.array(z.string()),
-    source: z.optional(z.strictObject({ revision: z.int(), wallMs: z.number() })),
-    summary: z.optional(z.record(z.string(), z.unknown())),
-    preview: z.optional(z.record(z.string(), z.unknown())),
-    revision: z.optional(z.int()),
-    error: z.optional(z.string()),
-  }),
+  result: z.strictObject({ ...restoreStatus.shape, phase: z.enum(RESTORE_PHASES) }),
 } as const;
 
 export const restoreOperations: readonly Operation[] = [

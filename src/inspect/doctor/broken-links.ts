@@ -1,9 +1,11 @@
 /** Reports connections between members that can be opened, but do not last. */
+
 import type { ClusterFacts, MemberFacts } from "./cluster-facts.ts";
 import { isImpaired, isRunning } from "./connectivity.ts";
 import type { Finding } from "./finding.ts";
 import { nameOf, reporting } from "./member-check.ts";
 import type { LinkReport } from "./member-report.ts";
+import { causeOf } from "./text-causes.ts";
 
 /** Each restart breaks a connection once, so a few breaks are normal while both members work. */
 const BREAKS_MAX = 4;
@@ -63,7 +65,7 @@ export function placeOf(links: readonly Pick<BrokenLink, "from" | "to">[]): stri
 }
 
 function hasFallenSilent({ link }: BrokenLink): boolean {
-  return link.failure.includes("does not respond");
+  return causeOf({ error: link.failure }) === "timeout";
 }
 
 /** A process that ends closes its connections. Its uptime alone proves little, because reports can be late. */

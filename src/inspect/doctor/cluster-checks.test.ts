@@ -242,6 +242,30 @@ const TROUBLES: [string, Partial<ClusterFacts>, [check: string, what: RegExp, re
       [["members", /^m3 logged an error 5 s ago: failed to write \(EIO\)/, /log/]],
     ],
     [
+      "a wrong MTU blocks the TLS handshakes with a member",
+      {
+        members: [
+          member(1, {
+            report: {
+              ...REPORT,
+              peerProblems: [{ memberId: "3", error: "any text", cause: "handshake-timeout" }],
+            },
+          }),
+          member(2),
+          member(3),
+        ],
+      },
+      [["peers", /m1 cannot connect to m3: any text/, /^Connections open, .* MTU/]],
+    ],
+    [
+      "a member waits for disk space",
+      third({ ...down, waiting: { cause: "disk-full", detail: "ENOSPC" } }),
+      [
+        ["room", /^m3 serves no requests, because its disk is full: ENOSPC/, /resumes by itself/],
+        ["quorum", /one more failure/, /Bring the missing/],
+      ],
+    ],
+    [
       "a member rejects the names of its peers",
       {
         members: [

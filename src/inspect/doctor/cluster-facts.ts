@@ -1,5 +1,7 @@
 /** Facts that the checks look at. */
+
 import type { AlarmMember, SpaceUse } from "../../api/index.ts";
+import type { Waiting } from "../../base/causes.ts";
 import type { Fact, MemberReport } from "./member-report.ts";
 
 export interface MemberFacts {
@@ -12,8 +14,8 @@ export interface MemberFacts {
   readonly clientUrls: readonly string[];
   /** Null if it answers; else the reason why it does not. */
   readonly problem: string | null;
-  /** Whether it is starting, and takes no gRPC connections until it has caught up. */
-  readonly isCatchingUp?: boolean;
+  /** What it waits for, if it runs but serves no requests. */
+  readonly waiting?: Fact<Waiting>;
   /** Null if neither the member nor one of its peers has provided it. */
   readonly report: MemberReport | null;
 }

@@ -1,8 +1,10 @@
 /** Derives which members run, from their own responses and from the connections that the others have to them. */
+import type { PeerProblem } from "../../api/answers/index.ts";
 import { hexId } from "../../base/hex-id.ts";
 import type { ClusterFacts, MemberFacts } from "./cluster-facts.ts";
 import { reporting } from "./member-check.ts";
 import type { MemberReport } from "./member-report.ts";
+import { causeOf } from "./text-causes.ts";
 
 const DEFAULT_ELECTION_MS = 1000;
 /** Number of election timeouts for which a member that has just started may still be connecting. */
@@ -39,10 +41,16 @@ export function isConnectedToAPeer(id: bigint, reports: readonly (MemberReport |
 }
 
 /** Returns the first error that another member got when it connected to this one. */
-export function dialErrorOf({ id }: MemberFacts, facts: ClusterFacts): string | undefined {
+export function dialProblemOf({ id }: MemberFacts, facts: ClusterFacts): PeerProblem | undefined {
   return reporting(facts)
     .flatMap(({ report }) => report.peerProblems ?? [])
-    .find(({ memberId, error }) => memberId === hexId(id) && error !== "")?.error;
+    .find(({ memberId, error }) => memberId === hexId(id) && error !== "");
+}
+
+/** Any other error, such as a refusal, comes from the other side, and so shows that the network works. */
+export function isSilence(problem: PeerProblem | undefined): boolean {
+  const cause = problem && causeOf(problem);
+  return cause === "timeout" || cause === "handshake-timeout" || cause === "unreachable";
 }
 
 export function electionMsOf({ electionMs }: MemberReport): number {

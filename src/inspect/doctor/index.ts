@@ -23,9 +23,11 @@ export {
   UNKNOWN,
 } from "./member-report.ts";
 export { lostQuorumFinding, noLeaderFinding } from "./quorum-checks.ts";
-export { catchingUpFinding, cutOffFinding } from "./replication-checks.ts";
-export { FREE_INODES_MIN, waitingForSpaceFinding } from "./room-checks.ts";
+export { cutOffFinding } from "./replication-checks.ts";
+export { FREE_INODES_MIN } from "./room-checks.ts";
 export { clientCertificateFinding } from "./security-checks.ts";
 export { needsPrefixes } from "./space-checks.ts";
 export { clusterSummary } from "./summary.ts";
+export { waitingOfText } from "./text-causes.ts";
 export { connectionRemedy, silenceRemedy } from "./unreachable.ts";
+export { waitingFinding } from "./waiting.ts";

@@ -1,19 +1,16 @@
 /** Recognizes that the facts come from a minority that is cut off, which is likelier than a failure of all others. */
 import type { ClusterFacts, MemberFacts } from "./cluster-facts.ts";
-import { dialErrorOf, quorumSize, voters } from "./connectivity.ts";
+import { dialProblemOf, isSilence, quorumSize, voters } from "./connectivity.ts";
 import type { Finding } from "./finding.ts";
 import { nameOf, namesOf, reporting } from "./member-check.ts";
 import { hasPeerFinding } from "./peer-checks.ts";
-
-/** Any other error, such as a refusal, comes from the other side, and so shows that the network works. */
-const NO_RESPONSE = /timeout|timed out|not responded|unreachable|no route/;
 
 /** Returns the majority from which the reporting members are cut off, or no members. */
 export function unheardMembers(facts: ClusterFacts): MemberFacts[] {
   if (facts.hasQuorum === true && facts.members.some(({ problem }) => problem !== null)) return [];
   const unheard = voters(facts).filter((member) => {
     if (member.report !== null || hasPeerFinding(member, facts)) return false;
-    return member.problem === null || NO_RESPONSE.test(dialErrorOf(member, facts) ?? "");
+    return member.problem === null || isSilence(dialProblemOf(member, facts));
   });
   return unheard.length >= quorumSize(facts) && reporting(facts).length > 0 ? unheard : [];
 }
@@ -29,7 +26,7 @@ export function isolationFindings(facts: ClusterFacts): Finding[] {
   }
   const reasons = unheard.map(
     (member) =>
-      `${nameOf(member)} (${dialErrorOf(member, facts) ?? "connected, but no report arrives"})`,
+      `${nameOf(member)} (${dialProblemOf(member, facts)?.error ?? "connected, but no report arrives"})`,
   );
   return [
     {

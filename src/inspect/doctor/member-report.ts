@@ -17,6 +17,10 @@ function fact<Schema extends z.ZodMiniType>(schema: Schema): z.ZodMiniType<Fact<
 
 const number = fact(z.number());
 const boolean = fact(z.boolean());
+const problem = z.object({
+  ...peerProblem.shape,
+  cause: z.optional(fact(peerProblem.shape.cause)),
+});
 
 /** The connections that a member opens to one peer. */
 const link = z.object({
@@ -25,7 +29,7 @@ const link = z.object({
   /** Whether the peer has opened a connection in the other direction. */
   hasIncoming: z.boolean(),
   /** Why a further connection could not be opened, although one is open; null if no such attempt has failed. */
-  probeProblem: fact(z.nullable(z.object(peerProblem.shape))),
+  probeProblem: fact(z.nullable(problem)),
   /** Recent round-trip time of heartbeats. */
   roundTripMs: number,
   /** Recent round-trip time behind the log entries that wait to be sent. */
@@ -140,7 +144,7 @@ export const ownReport = z.object({
   /** Members that it removed by forcing a new cluster, although they were running. */
   forcedOutIds: fact(z.array(JSON_ID)),
 
-  peerProblems: fact(z.array(z.object(peerProblem.shape))),
+  peerProblems: fact(z.array(problem)),
   links: fact(z.array(link)),
   /** Lower bound of the median round-trip time to the slowest peer, for members without `links`. */
   roundTripSeconds: number,

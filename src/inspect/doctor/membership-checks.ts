@@ -2,7 +2,7 @@
 import { hexId } from "../../base/hex-id.ts";
 import type { ClusterFacts, MemberFacts } from "./cluster-facts.ts";
 import {
-  dialErrorOf,
+  dialProblemOf,
   isImpaired,
   isRunning,
   quorumSize,
@@ -16,10 +16,10 @@ import { type ClusterCheck, nameOf, namesOf, reporting } from "./member-check.ts
 import { hasDiverged } from "./one-history.ts";
 import { hasPeerFinding } from "./peer-checks.ts";
 import { lacksDescriptors, loggedErrorFindings } from "./process-checks.ts";
-import { catchingUpFinding, snapshotFinding } from "./replication-checks.ts";
-import { isWaitingForSpace } from "./room-checks.ts";
+import { snapshotFinding } from "./replication-checks.ts";
 import { emptyMemberFinding, isSelfManaged, survivorOf } from "./self-managed-checks.ts";
 import { connectionRemedy } from "./unreachable.ts";
+import { waitingFinding } from "./waiting.ts";
 
 /** Returns whether a member could be a `cairn follow` process. */
 function mayFollow({ isLearner, endpoint }: MemberFacts, { isOfEtcd }: ClusterFacts): boolean {
@@ -33,7 +33,8 @@ function isSilent({ report, isLearner }: MemberFacts, facts: ClusterFacts): bool
 
 /** Returns whether another check has found why this member does not respond. */
 function isExplained(member: MemberFacts, facts: ClusterFacts): boolean {
-  if (isWaitingForSpace(member) || snapshotFinding(member, facts) !== null) return true;
+  if (member.waiting?.cause === "disk-full") return false;
+  if (snapshotFinding(member, facts) !== null) return true;
   if (unheardMembers(facts).includes(member)) return true;
   if (member.report !== null && lacksDescriptors(member.report)) return true;
   // A member closes its clients' connections while it repairs itself.
@@ -76,7 +77,7 @@ function absenceFinding(member: MemberFacts, facts: ClusterFacts): Finding {
     const remedy = "If this persists, check whether the member is frozen or overloaded.";
     return { severity: "risk", what, remedy, isSymptom: true };
   }
-  if (member.isCatchingUp) return catchingUpFinding(nameOf(member));
+  if (member.waiting) return waitingFinding(nameOf(member), member.waiting);
   if (mayFollow(member, facts)) {
     const what = `Learner ${id} has no name. Either it has never started, or it is a \`cairn follow\` process.`;
     const remedy = `Keep it if a migration to cairn is in progress. Otherwise run: cairn ctl member remove ${id}`;
@@ -97,7 +98,7 @@ function absenceFinding(member: MemberFacts, facts: ClusterFacts): Finding {
 }
 
 function dialErrorText(member: MemberFacts, facts: ClusterFacts): string {
-  const error = dialErrorOf(member, facts);
+  const error = dialProblemOf(member, facts)?.error;
   return error === undefined ? "" : ` Its peers cannot connect to it: ${error}.`;
 }
 

@@ -1,60 +1,52 @@
 /** Explains failed connections between members from the errors that the members report. */
+
 import type { PeerProblem } from "../../api/answers/index.ts";
+import type { PeerCause } from "../../base/causes.ts";
 import { hexId } from "../../base/hex-id.ts";
 import { shellWord } from "../../base/shell-word.ts";
 import { brokenLinkFindings, brokenLinksOf } from "./broken-links.ts";
 import type { ClusterFacts, MemberFacts } from "./cluster-facts.ts";
-import { hasJustStarted, isRunning } from "./connectivity.ts";
+import { hasJustStarted, isRunning, isSilence } from "./connectivity.ts";
 import type { Finding } from "./finding.ts";
 import { type ClusterCheck, nameOf, namesOf, reporting } from "./member-check.ts";
 import { isCongested, isLossy, lossyLinks } from "./network-checks.ts";
 import { isShortOfCpu } from "./process-checks.ts";
 import { emptyMemberFinding } from "./self-managed-checks.ts";
+import { causeOf } from "./text-causes.ts";
 
 const CORRECT_URL = "correct its address: cairn ctl member update ID --peer-urls=URL";
 const CHECK_ROUTE =
   "Both members are running, so check the firewall, the routes, any proxy and the name resolution " +
   "between them. To see the peer URLs, run: cairn ctl member list -w table";
 
-/** Errors that show that something responds at the peer URL. A plain restart or an empty disk would not fix them. */
-const REMEDIES: readonly (readonly [error: RegExp, remedy: string])[] = [
-  [
-    /not a cairn member|the response is not HTTP/,
+const REMEDIES: Readonly<Record<PeerCause, string>> = {
+  "not-a-member":
     "If that member still runs etcd, start cairn on its data directory instead, because the two cannot " +
-      `form a cluster. Otherwise, stop the program that uses its port, or ${CORRECT_URL}`,
-  ],
-  [
-    /join secret/,
+    `form a cluster. Otherwise, stop the program that uses its port, or ${CORRECT_URL}`,
+  "join-secret":
     "Give all members the same secret in --join-secret-file or ETCD_JOIN_SECRET, and restart " +
-      "the member whose secret you changed. Keep its data.",
-  ],
-  [
-    /cluster ID mismatch/,
+    "the member whose secret you changed. Keep its data.",
+  "other-cluster":
     "A member of another cluster responds at that URL. If the member was restored or bootstrapped on its own, " +
-      `replace it. Otherwise, check its --data-dir, or ${CORRECT_URL}`,
-  ],
-  [
-    /member ID mismatch/,
+    `replace it. Otherwise, check its --data-dir, or ${CORRECT_URL}`,
+  "other-member":
     "Another member responds at that URL. Check that the member runs with its own --data-dir " +
-      `and not a copy of another one, or ${CORRECT_URL}`,
-  ],
-  [/incompatible/, "Upgrade the member with the older release. Keep its data."],
-  [
-    /does not look like a TLS handshake/,
-    `The member listens without TLS. Use https in its --listen-peer-urls, or ${CORRECT_URL}`,
-  ],
-  [
-    /^https:.*connection closed without a response/,
+    `and not a copy of another one, or ${CORRECT_URL}`,
+  incompatible: "Upgrade the member with the older release. Keep its data.",
+  "no-tls": `The member listens without TLS. Use https in its --listen-peer-urls, or ${CORRECT_URL}`,
+  "closed-after-handshake":
     "The member closes connections after the TLS handshake, so it probably rejects its peers' certificates. " +
-      "Check its --peer-trusted-ca-file, --peer-cert-allowed-cn and --peer-cert-allowed-hostname, " +
-      'and search its log for "rejected connection".',
-  ],
-  [
-    /certificate/,
+    "Check its --peer-trusted-ca-file, --peer-cert-allowed-cn and --peer-cert-allowed-hostname, " +
+    'and search its log for "rejected connection".',
+  certificate:
     "Check the peer certificates and the trusted CAs of both sides: cairn cert show FILE. " +
-      "Members load corrected files without a restart.",
-  ],
-];
+    "Members load corrected files without a restart.",
+  "handshake-timeout":
+    "Connections open, but the large packets of their TLS handshake do not arrive. " +
+    "Compare the MTU along the path, and check any proxy between the members.",
+  timeout: CHECK_ROUTE,
+  unreachable: CHECK_ROUTE,
+};
 
 interface Failure {
   readonly from: MemberFacts;
@@ -69,7 +61,7 @@ export const peers: ClusterCheck = {
   look: (facts) => {
     const failures = failuresOf(facts);
     // A copy of a member takes over the connections of the original again and again.
-    const hasCopy = failures.some(({ problem }) => problem.error.includes("member ID mismatch"));
+    const hasCopy = failures.some(({ problem }) => causeOf(problem) === "other-member");
     const broken = brokenLinksOf(facts).filter(
       ({ from, to }) =>
         !hasCopy && !failures.some((each) => each.from.id === from.id && each.to.id === to.id),
@@ -95,15 +87,14 @@ function probeFailuresOf(facts: ClusterFacts): Failure[] {
       const { probeProblem: problem, memberId } = link;
       const to = members.find(({ id }) => id === memberId);
       if (!problem || to === undefined) return [];
-      const remedy = remedyOf(problem, facts);
       // An overloaded link or member also makes a probe time out, and has a finding of its own.
       const isOverloaded =
         isLossy(link) ||
         isCongested(link, from.report, to.report) ||
         [from.report, to.report].some(isShortOfCpu);
-      return isOverloaded && problem.error.includes("timeout") && remedy === undefined
+      return isOverloaded && causeOf(problem) === "timeout" && !problem.moved
         ? []
-        : [{ from, to, problem, remedy: remedy ?? CHECK_ROUTE }];
+        : [{ from, to, problem, remedy: remedyOf(problem, facts) }];
     }),
   );
 }
@@ -112,11 +103,11 @@ function probeFindingOf(failures: readonly Failure[]): Finding {
   const { to, problem, remedy } = failures[0]!;
   const what =
     `${namesOf(failures.map(({ from }) => from))} cannot open new connections to ${nameOf(to)}: ` +
-    `${causeOf(problem)}. The existing connections work until one side restarts.`;
-  return { severity: "risk", what, remedy, isSymptom: problem.error.includes("timeout") };
+    `${errorOf(problem)}. The existing connections work until one side restarts.`;
+  return { severity: "risk", what, remedy, isSymptom: causeOf(problem) === "timeout" };
 }
 
-function causeOf({ moved, error }: PeerProblem): string {
+function errorOf({ moved, error }: PeerProblem): string {
   if (moved === undefined) return error;
   return `it advertises ${moved.advertisedUrls.join()}, but is registered with ${moved.registeredUrls.join()}`;
 }
@@ -135,8 +126,9 @@ function failuresOf(facts: ClusterFacts): Failure[] {
       if (to === undefined || emptyMemberFinding(to, facts) !== null) return [];
       // The check of the members quotes the error for a member that is down.
       const persists = isRunning(to, facts) && !hasJustStarted(from) && !hasJustStarted(to);
-      const remedy = remedyOf(problem, facts) ?? (persists ? CHECK_ROUTE : undefined);
-      return remedy === undefined ? [] : [{ from, to, problem, remedy }];
+      return persists || isRejection(problem)
+        ? [{ from, to, problem, remedy: remedyOf(problem, facts) }]
+        : [];
     }),
   );
   // If two members reject each other, the one without a leader is the one to fix.
@@ -149,16 +141,19 @@ function failuresOf(facts: ClusterFacts): Failure[] {
         hasLeader(each.from) ||
         !hasLeader(each.to) ||
         !isMutual(each) ||
-        each.remedy === CHECK_ROUTE,
+        !isRejection(each.problem),
     )
     .sort((a, b) => Number(hasLeader(a.to)) - Number(hasLeader(b.to)));
 }
 
-function remedyOf(
-  { memberId, error, moved }: PeerProblem,
-  facts: ClusterFacts,
-): string | undefined {
-  if (moved === undefined) return REMEDIES.find(([pattern]) => pattern.test(error))?.[1];
+/** Returns whether something responds at the peer URL, so that a plain restart or an empty disk would not help. */
+function isRejection(problem: PeerProblem): boolean {
+  return problem.moved !== undefined || (causeOf(problem) !== undefined && !isSilence(problem));
+}
+
+function remedyOf(problem: PeerProblem, facts: ClusterFacts): string {
+  const { memberId, moved } = problem;
+  if (moved === undefined) return REMEDIES[causeOf(problem) ?? "unreachable"];
   const update = `cairn ctl member update ${memberId} --peer-urls=${shellWord(moved.advertisedUrls.join())}`;
   return reporting(facts).some(({ report }) => report.leader !== 0n)
     ? `If the advertised URL is right, keep the member's data, and run: ${update}`
@@ -169,7 +164,7 @@ function remedyOf(
 function findingOf(failures: readonly Failure[]): Finding {
   const { to, problem, remedy } = failures.find((each) => each.problem.moved) ?? failures[0]!;
   const others = failures.map(({ from }) => from).filter(({ id }) => id !== to.id);
-  const cause = causeOf(problem);
+  const cause = errorOf(problem);
   return others.length > 0
     ? {
         severity: "fault",

@@ -8,7 +8,6 @@ import { isolationFindings } from "./isolation.ts";
 import { type ClusterCheck, namesOf, reporting } from "./member-check.ts";
 import { hasPeerFinding } from "./peer-checks.ts";
 import { CHECK_PEER_URLS, hasKnownCause } from "./replication-checks.ts";
-import { isWaitingForSpace } from "./room-checks.ts";
 import { RECOVER_QUORUM, recoveryAdvice, survivorOf } from "./self-managed-checks.ts";
 
 function shortfallText(alive: number, all: number): string {
@@ -56,7 +55,7 @@ function quorumFindings(facts: ClusterFacts): Finding[] {
   const knowsLeader = reporting(facts).some(({ report }) => report.leader !== 0n);
   if (alive < needed) {
     if (facts.hasQuorum === true) return [];
-    const full = voters(facts).filter(isWaitingForSpace);
+    const full = voters(facts).filter(({ waiting }) => waiting?.cause === "disk-full");
     if (alive + full.length >= needed) {
       const what = `The cluster has lost quorum and rejects writes. ${shortfallText(alive, all)}`;
       return [

@@ -16,7 +16,7 @@ const LAG_ENTRIES = 5000;
 const LAG_SECONDS = 5;
 /** Duration from which a snapshot transfer is more than a note. */
 const LONG_TRANSFER_SECONDS = 10;
-const DO_NOT_STOP = "Do not stop another member until it has caught up.";
+export const DO_NOT_STOP = "Do not stop another member until it has caught up.";
 
 export const CHECK_PEER_URLS =
   "Check that the members can reach each other's peer URLs: cairn ctl member list -w table";
@@ -44,12 +44,6 @@ export function cutOffFinding(subject: string): Finding {
   const what = `${subject} cannot serve writes or linearizable reads, although it has a leader.`;
   const remedy = `Search the members' logs for "failed to reach peer" and for slow syncs. ${CHECK_PEER_URLS}`;
   return { severity: "fault", what, remedy, isSymptom: true };
-}
-
-export function catchingUpFinding(subject: string): Finding {
-  const what = `${subject} is starting, and serves no clients until it has caught up with the cluster.`;
-  const remedy = `${DO_NOT_STOP} If it does not, read the end of its log.`;
-  return { severity: "risk", what, remedy, isSymptom: true };
 }
 
 export const leader: ClusterCheck = each(

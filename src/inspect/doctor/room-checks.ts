@@ -1,16 +1,15 @@
 /** Checks the free space of the members' disks, and names what takes the rest. */
 import { byteSizeText } from "../../base/byte-size.ts";
 import { neededDiskBytes } from "../../base/disk-budget.ts";
-import type { ClusterFacts, MemberFacts } from "./cluster-facts.ts";
+import type { ClusterFacts } from "./cluster-facts.ts";
 import type { Finding } from "./finding.ts";
 import { type ClusterCheck, nameOf, reporting } from "./member-check.ts";
 import { type DiskReport, type MemberReport, UNKNOWN } from "./member-report.ts";
 import { contentsText, DELETE_KEYS, prefixesText, sizesText, stateRemedy } from "./space-advice.ts";
 
 export const FREE_INODES_MIN = 100;
-const MAKE_ROOM =
+export const MAKE_ROOM =
   "Enlarge the disk, or remove other files from it. Do not delete the member's own files.";
-const WAITING_FOR_SPACE = /waiting for disk space: (.*)/;
 
 const HOLDERS: ReadonlyMap<string, readonly [name: string, remedy: string]> = new Map([
   ["peer", ["a member that is catching up", "Speed up or stop the member that is catching up"]],
@@ -22,34 +21,12 @@ const HOLDERS: ReadonlyMap<string, readonly [name: string, remedy: string]> = ne
 export const room: ClusterCheck = {
   name: "room",
   question: "Does every disk have enough free space?",
-  look: (facts) => [
-    ...facts.members.flatMap(
-      (each) => waitingForSpaceFinding(nameOf(each), each.problem ?? "") ?? [],
-    ),
-    ...reporting(facts).flatMap((member) => [
+  look: (facts) =>
+    reporting(facts).flatMap((member) => [
       ...inodeFindings(nameOf(member), member.report),
       ...spaceFindings(nameOf(member), member.report, facts),
     ]),
-  ],
 };
-
-export function isWaitingForSpace({ problem }: MemberFacts): boolean {
-  return WAITING_FOR_SPACE.test(problem ?? "");
-}
-
-/** Returns null unless `error` is the response of a member that has stopped serving until its disk has room. */
-export function waitingForSpaceFinding(name: string, error: string): Finding | null {
-  const cause = WAITING_FOR_SPACE.exec(error)?.[1];
-  if (cause === undefined) return null;
-  const what = `${name} serves no requests, because its disk is full: ${cause}.`;
-  return {
-    severity: "fault",
-    what,
-    remedy:
-      `${MAKE_ROOM} The member then resumes by itself. ` +
-      "If the disk has free space, check its inodes and quotas.",
-  };
-}
 
 /** Returns whether a disk is full, or has less free space than the member should have. */
 export function lacksRoom(report: MemberReport): boolean {

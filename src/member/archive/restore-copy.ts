@@ -2,7 +2,9 @@
  * Restores a copy of the cluster from its archive, in another process, so that the member is not
  * disturbed. The copy takes at most a quarter of a core, and ends before disk or memory run out.
  */
+
 import { freemem } from "node:os";
+import * as z from "zod/mini";
 import type { StateHash } from "../../archive/index.ts";
 import { byteSizeText } from "../../base/byte-size.ts";
 import { neededDiskBytes, spareDiskBytes } from "../../base/disk-budget.ts";
@@ -23,6 +25,7 @@ export interface CopyRequest {
 /** Memory of a copy without keys. */
 const COPY_BYTES = 192 << 20;
 const CHECK_INTERVAL_MS = 50;
+const COPY_HASH = z.object({ revision: z.number(), compactRevision: z.number(), hash: z.number() });
 
 /** A member in memory has no disk, and one inside another program may have no `cairn` to run. */
 export function canRestoreCopy(config: Config, program: readonly string[] | undefined): boolean {
@@ -53,7 +56,8 @@ export async function restoreCopy(request: CopyRequest): Promise<Omit<StateHash,
     `--revision=${state.revision}`,
   ];
   const check = (): Promise<void> => checkDisk(options, spareDiskBytes(sizeBytes));
-  return JSON.parse(await restoreInChildProcess(request, copyDirectory(config), flags, check));
+  const output = await restoreInChildProcess(request, copyDirectory(config), flags, check);
+  return COPY_HASH.parse(JSON.parse(output));
 }
 
 /**

@@ -21,11 +21,11 @@ export function peerProblemsOf({
   const { membership } = member.state;
   const peers = transport.statistics();
   const problems = peers.flatMap((peer): PeerProblem[] => {
-    const { member: id, isActive, dialError, recentFailures } = peer;
+    const { member: id, isActive, dialError, pendingDial, recentFailures } = peer;
     if (dialError === null && (isActive || recentFailures.count === 0)) return [];
     // A dial into a firewall fails only after a long timeout.
-    const pending = `the connection was lost, and ${membership.member(id)?.peerUrls.join()} has not responded since`;
-    return [peerProblemOf(membership, peer, dialError ?? pending)];
+    const reason = `the connection was lost, and ${membership.member(id)?.peerUrls.join()} has not responded since`;
+    return [peerProblemOf(membership, peer, dialError ?? { reason, cause: pendingDial?.cause })];
   });
   // A connection from a peer shows that the registered URL works, whatever the flags say.
   const isReached = peers.some(({ advertisedUrls }) => advertisedUrls.length > 0);
@@ -37,10 +37,10 @@ export function peerProblemsOf({
 export function peerProblemOf(
   membership: Membership,
   { member, advertisedUrls }: PeerStatistics,
-  error: string,
+  { reason, cause }: NonNullable<PeerStatistics["dialError"]>,
 ): PeerProblem {
   const moved = moveOf(membership, member, advertisedUrls);
-  return { memberId: hexId(member), error: error.slice(0, ERROR_LENGTH_MAX), moved };
+  return { memberId: hexId(member), error: reason.slice(0, ERROR_LENGTH_MAX), cause, moved };
 }
 
 /** The URL is not updated automatically, because a copy of the data directory could then take the member's place. */

@@ -1,5 +1,7 @@
 /** The listeners of a process that waits for disk space or a repair. They pass `/livez`, and reject the rest. */
+
 import { EtcdError, errNoSpace, GrpcCode } from "../../api/index.ts";
+import { waitingHeaders } from "../../base/causes.ts";
 import {
   type FetchHandler,
   GrpcServer,
@@ -33,6 +35,10 @@ export function standInListeners(
     : "the member is repairing its database";
   const message = `${isFull ? errNoSpace.message : "etcdserver"}: ${reason}`;
   const code = isFull ? errNoSpace.code : GrpcCode.Unavailable;
+  const waiting = waitingHeaders({
+    cause: isFull ? "disk-full" : "repair",
+    detail: isFull ? cause.message : "",
+  });
   const gauge = isFull ? "cairn_disk_full" : "cairn_database_corrupt";
   const methods = handledMethods(({ clientStream }) => {
     // Clients open watches and lease renewals again only after Unavailable.
@@ -45,7 +51,7 @@ export function standInListeners(
     if (/^\/livez\b/.test(pathname)) return sizedResponse("ok\n", 200, PLAIN_TEXT);
     if (pathname === "/metrics")
       return sizedResponse(`# TYPE ${gauge} gauge\n${gauge} 1\n`, 200, PLAIN_TEXT);
-    if (pathname !== "/health") return json(503, { error: message, code, message });
+    if (pathname !== "/health") return json(503, { error: message, code, message }, waiting);
     // Older liveness probes use this form.
     if (query.get("serializable") === "true") return json(200, { health: "true", reason: "" });
     return json(503, { health: "false", reason: isFull ? `DISK FULL: ${reason}` : reason });
@@ -77,6 +83,9 @@ export function standInListeners(
   ];
 }
 
-function json(status: number, body: object): Response {
-  return sizedResponse(`${JSON.stringify(body)}\n`, status, { "content-type": "application/json" });
+function json(status: number, body: object, headers: Record<string, string> = {}): Response {
+  return sizedResponse(`${JSON.stringify(body)}\n`, status, {
+    ...headers,
+    "content-type": "application/json",
+  });
 }

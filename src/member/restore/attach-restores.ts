@@ -1,4 +1,5 @@
 /** Lets a running member begin restores of its cluster. */
+import { restoredPoint } from "../../api/answers/restore-status.ts";
 import type { ArchiveFiles } from "../../archive/index.ts";
 import type { Member, RestoreArchive, RestorePorts } from "../../server/index.ts";
 import type { Config } from "../settings/flag-table.ts";
@@ -32,7 +33,7 @@ export function attachRestores(
       );
       lastChild = output.catch(() => {});
       try {
-        return JSON.parse(await output);
+        return restoredPoint.parse(JSON.parse(await output));
       } catch (error) {
         // The command that reports the failure adds this prefix itself.
         throw new Error((error as Error).message.replace(/^Error: /, ""));

@@ -1,4 +1,5 @@
 /** The listeners with which a self-managed member responds to surveys, before and after it has data. */
+import { waitingHeaders } from "../../base/causes.ts";
 import {
   type FetchHandler,
   Listener,
@@ -48,7 +49,11 @@ export class SurveyListeners implements SurveyNetwork {
     const fetch: FetchHandler = (_request, { target }) =>
       /^\/livez\b/.test(target)
         ? sizedResponse("ok\n", 200, {})
-        : sizedResponse(`this member has no data: ${entrance.activity}\n`, 503, {});
+        : sizedResponse(
+            `this member has no data: ${entrance.activity}\n`,
+            503,
+            waitingHeaders({ cause: "no-data", detail: entrance.activity }),
+          );
     const background = new Background(clock);
     const open = (
       url: string,

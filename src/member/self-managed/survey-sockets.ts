@@ -114,7 +114,8 @@ export function surveyHandler(
         }
         socket.on("error", () => socket.destroy());
         if (isAccepted) refuseUpgrade(socket, ...responseTo(headers, socket));
-        else refuseUpgrade(socket, 403, "it requires a join secret");
+        else
+          refuseUpgrade(socket, 403, "it requires a join secret", [["Cairn-Cause", "join-secret"]]);
         clock.setTimer(LINGER_MS, () => socket.destroy()).unref?.();
       };
       if (join === undefined) serve(true);

@@ -16,7 +16,7 @@ import type { Timer } from "../../io/index.ts";
 import type { ChannelKind } from "../wire/hello.ts";
 import { ChannelFailure, type OpenChannel, openChannel } from "./open-channel.ts";
 import type { PeerServices } from "./peer-services.ts";
-import type { Dialing } from "./peer-socket.ts";
+import { type Dialing, type DialProblem, dialTimeout } from "./peer-socket.ts";
 
 export interface ChannelTarget {
   readonly member: bigint;
@@ -73,6 +73,12 @@ export class ChannelRace implements Dialing {
     this.#wait(Math.max(0, limits.dialIntervalMs - ageMs), 0);
   }
 
+  /** Returns the problem to report if the attempts are given up now. */
+  timeout(): DialProblem {
+    const isInHandshake = this.#attempts.some(({ dialing }) => dialing?.isInHandshake?.());
+    return dialTimeout(this.#target.urls.join(), isInHandshake);
+  }
+
   cancel(): void {
     this.#isOver = true;
     this.#timer?.cancel();
@@ -102,8 +108,8 @@ export class ChannelRace implements Dialing {
     const { clock, limits } = this.#services.options;
     this.#timer = clock.setTimer(Math.min(delayMs, this.#leftMs()), () => {
       if (this.#leftMs() < 1) {
-        const urls = this.#target.urls.join();
-        this.#end(new ChannelFailure(`dial ${urls}: i/o timeout`, "broken"));
+        const { reason, cause } = this.timeout();
+        this.#end(new ChannelFailure(reason, "broken", cause));
         return;
       }
       this.#dial();

@@ -3,20 +3,28 @@
  * the certificate of the server must be signed by the trusted CA and name the host of the URL, and
  * this member presents its own certificate.
  */
+
 import { connect as connectPlain, isIP, type Socket } from "node:net";
 import { connect as connectTls, type TLSSocket } from "node:tls";
+import type { PeerCause } from "../../base/causes.ts";
 import { dialErrorText, hostLookups } from "../../io/dns/index.ts";
-import { type DialingTls, handshakeErrorText, TlsConfigError } from "../../tls/index.ts";
-import { type Dial, DialFailure, type Dialing, type PeerSocket } from "./peer-socket.ts";
+import { type DialingTls, handshakeErrorText, NOT_TLS, TlsConfigError } from "../../tls/index.ts";
+import {
+  type Dial,
+  DialFailure,
+  type Dialing,
+  dialTimeout,
+  type PeerSocket,
+} from "./peer-socket.ts";
 import { type PeerTarget, parsePeerUrl } from "./peer-url.ts";
 
-/** Errors of the network. The next attempt may succeed at once. */
-const NETWORK_ERRORS: ReadonlySet<string> = new Set([
-  "ECONNRESET",
-  "EHOSTUNREACH",
-  "ENETUNREACH",
-  "EPIPE",
-  "ETIMEDOUT",
+/** Errors of the network, and their causes. The next attempt may succeed at once. */
+const NETWORK_ERRORS: ReadonlyMap<string, PeerCause | undefined> = new Map([
+  ["ECONNRESET", undefined],
+  ["EHOSTUNREACH", "unreachable"],
+  ["ENETUNREACH", "unreachable"],
+  ["EPIPE", undefined],
+  ["ETIMEDOUT", "timeout"],
 ]);
 
 interface From {
@@ -47,11 +55,18 @@ function dial(
     done(outcome);
   };
   const timer = setTimeout(() => {
-    settle(new DialFailure(`dial ${url}: i/o timeout`, false));
+    const { reason, cause } = dialTimeout(url, isConnected);
+    settle(new DialFailure(reason, false, false, cause));
     socket?.destroy();
   }, timeoutMs);
   const socket = connect(url, from, settle);
+  // Without TLS, this event has already ended the dial.
+  let isConnected = false;
+  socket?.once("connect", () => {
+    isConnected = true;
+  });
   return {
+    isInHandshake: () => open && isConnected,
     cancel: () => {
       if (!open) return;
       open = false;
@@ -81,9 +96,13 @@ function connect(
     return failLater(error.message);
   }
   socket.on("error", (error: NodeJS.ErrnoException) => {
-    const isRefusal = !NETWORK_ERRORS.has(error.code ?? "");
-    const why = dialErrorText(target.host, error.code ?? "") ?? handshakeErrorText(error);
-    settle(new DialFailure(`dial ${url}: ${why}`, isRefusal, error.code === "ECONNREFUSED"));
+    const { code = "" } = error;
+    const isRefusal = !NETWORK_ERRORS.has(code);
+    const ofNetwork = dialErrorText(target.host, code);
+    const why = ofNetwork ?? handshakeErrorText(error);
+    const isOfTls = target.isTls && isRefusal && ofNetwork === null;
+    const cause = isOfTls ? (why === NOT_TLS ? "no-tls" : "certificate") : NETWORK_ERRORS.get(code);
+    settle(new DialFailure(`dial ${url}: ${why}`, isRefusal, code === "ECONNREFUSED", cause));
   });
   socket.on("close", () => settle(new DialFailure(`dial ${url}: connection closed`, false)));
   if (!target.isTls) socket.on("connect", () => settle(socket));
@@ -124,7 +143,7 @@ function secureSocket(
     if (problem === null) {
       settle(socket);
     } else {
-      settle(new DialFailure(problem, true));
+      settle(new DialFailure(problem, true, false, "certificate"));
       socket.destroy();
     }
   });

@@ -75,7 +75,7 @@ function ask(
   const exchange = new SecretExchange(join, socket);
   socket.on("data", (bytes) => {
     const chunk = exchange.receive(bytes);
-    if (typeof chunk === "string") return settle({ error: chunk });
+    if ("reason" in chunk) return settle({ error: chunk.reason });
     const needed = length + chunk.length;
     if (needed > PAGE_BYTES_MAX) {
       fail(`the response is longer than ${PAGE_BYTES_MAX} bytes`);

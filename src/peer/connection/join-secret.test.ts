@@ -32,7 +32,7 @@ function newCaller(join) {
     let passed = "";
     for (let at = 0; at < text.length; at += chunkBytes) {
       const result = exchange.receive(Buffer.from(text.slice(at, at + chunkBytes)));
-      if (typeof result === "string") return result;
+      if ("reason" in result) return result.reason;
       passed += Buffer.from(result);
     }
     return passed;

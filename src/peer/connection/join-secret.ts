@@ -7,7 +7,7 @@ import { createHmac, randomBytes, timingSafeEqual } from "node:crypto";
 import { concatBytes, EMPTY_BYTES, utf8 } from "../../base/bytes.ts";
 import type { Clock } from "../../io/index.ts";
 import { type Field, NOT_A_MEMBER, parseResponseHead, responseHead } from "../wire/http-head.ts";
-import type { PeerSocket } from "./peer-socket.ts";
+import type { DialProblem, PeerSocket } from "./peer-socket.ts";
 
 export interface JoinSecrets {
   readonly secrets: readonly string[];
@@ -53,13 +53,14 @@ export class SecretExchange {
   }
 
   /** Returns the bytes that belong to the final response, or an error if the peer must not be trusted. */
-  receive(chunk: Uint8Array): Uint8Array | string {
+  receive(chunk: Uint8Array): Uint8Array | DialProblem {
     if (this.#isDone) return chunk;
     const { secrets, isOptional } = this.#join!;
     const received = concatBytes([this.#received, chunk]);
     this.#received = received;
     const head = parseResponseHead(received);
-    if (head === null || typeof head === "string") return head ?? EMPTY_BYTES;
+    if (head === null) return EMPTY_BYTES;
+    if (typeof head === "string") return { reason: head, cause: "not-a-member" };
     const isInterim = head.status === 100;
     const rest = isInterim ? received.subarray(head.bodyOffset) : received;
     this.#received = EMPTY_BYTES;
@@ -74,11 +75,14 @@ export class SecretExchange {
     this.#isDone =
       isOptional || secrets.some((each) => isEqual(proof, prove(each, "receiver", this.#nonces)));
     if (this.#isDone) return rest;
-    if (this.#hasProved) return "it has a different join secret";
+    if (this.#hasProved) return { reason: "it has a different join secret", cause: "join-secret" };
     // A proxy responds like this while its member is down.
-    if (head.status === 502 || head.status === 504) return `HTTP status ${head.status}`;
+    if (head.status === 502 || head.status === 504)
+      return { reason: `HTTP status ${head.status}`, cause: undefined };
     const isForeign = head.status === 404 && !head.headers.has("x-server-from");
-    return isForeign ? NOT_A_MEMBER : "it has no join secret";
+    return isForeign
+      ? { reason: NOT_A_MEMBER, cause: "not-a-member" }
+      : { reason: "it has no join secret", cause: "join-secret" };
   }
 }
 

@@ -2,7 +2,9 @@
  * Opens a channel: connects, sends the upgrade request and reads the answer. The result is a socket
  * that carries frames, or a failure with the words of the other side.
  */
+
 import { concatBytes, utf8Text } from "../../base/bytes.ts";
+import type { PeerCause } from "../../base/causes.ts";
 import {
   type Hello,
   helloFields,
@@ -49,8 +51,10 @@ export type FailureKind = "broken" | "closed" | "refused" | "removed";
 export class ChannelFailure {
   readonly reason: string;
   readonly kind: FailureKind;
+  readonly cause: PeerCause | undefined;
 
-  constructor(reason: string, kind: FailureKind) {
+  constructor(reason: string, kind: FailureKind, cause?: PeerCause) {
+    this.cause = cause;
     this.reason = reason;
     this.kind = kind;
   }
@@ -72,7 +76,9 @@ export function openChannel(
   const dialing = dial(url, timeoutMs, (outcome) => {
     if (outcome instanceof DialFailure) {
       const kind = outcome.isRefusal ? "refused" : "broken";
-      done(new ChannelFailure(outcome.reason, outcome.isPortClosed ? "closed" : kind));
+      done(
+        new ChannelFailure(outcome.reason, outcome.isPortClosed ? "closed" : kind, outcome.cause),
+      );
       return;
     }
     socket = outcome;
@@ -81,6 +87,7 @@ export function openChannel(
     });
   });
   return {
+    isInHandshake: () => dialing.isInHandshake?.() === true,
     cancel: () => {
       cancelled = true;
       dialing.cancel();
@@ -97,6 +104,7 @@ function shakeHands(
   join: JoinSecrets | undefined,
   done: (outcome: OpenChannel | ChannelFailure) => void,
 ): void {
+  const target = parsePeerUrl(url);
   let received: Uint8Array = new Uint8Array(0);
   let isOpen = true;
   const settle = (outcome: OpenChannel | ChannelFailure): void => {
@@ -105,12 +113,14 @@ function shakeHands(
     if (outcome instanceof ChannelFailure) socket.destroy();
     done(outcome);
   };
-  const broke = (why: string): void => settle(new ChannelFailure(`${url}: ${why}`, "broken"));
+  const broke = (why: string, cause?: PeerCause): void =>
+    settle(new ChannelFailure(`${url}: ${why}`, "broken", cause));
   const look = (isEnd: boolean): void => {
     const head = parseResponseHead(received);
-    if (typeof head === "string") broke(head);
+    if (typeof head === "string") broke(head, "not-a-member");
     else if (head === null) {
-      if (isEnd) broke("connection closed without a response");
+      const cause = target?.isTls ? "closed-after-handshake" : undefined;
+      if (isEnd) broke("connection closed without a response", cause);
     } else if (head.status === 101) settle(opened(socket, head, received, url, hello));
     else if (isEnd || isWhole(head, received)) settle(refused(head, received, url, hello));
   };
@@ -118,7 +128,8 @@ function shakeHands(
   socket.on("data", (bytes) => {
     if (!isOpen) return;
     const chunk = exchange.receive(bytes);
-    if (typeof chunk === "string") return settle(new ChannelFailure(`${url}: ${chunk}`, "refused"));
+    if ("reason" in chunk)
+      return settle(new ChannelFailure(`${url}: ${chunk.reason}`, "refused", chunk.cause));
     received = received.length === 0 ? chunk : concatBytes([received, chunk]);
     look(false);
   });
@@ -126,7 +137,6 @@ function shakeHands(
   socket.on("close", () => {
     if (isOpen) look(true);
   });
-  const target = parsePeerUrl(url);
   const host = target === null ? "" : hostField(target);
   socket.write(requestHead(PEER_PATH, host, [...helloFields(hello), ...exchange.fields]));
 }
@@ -141,10 +151,14 @@ function opened(
   const answer = head.headers.get("cairn-protocol") ?? "";
   const protocol = Number(answer);
   if (!isOffered(protocol)) {
-    return new ChannelFailure(`${url}: incompatible peer protocol ${answer}`, "refused");
+    return new ChannelFailure(
+      `${url}: incompatible peer protocol ${answer}`,
+      "refused",
+      "incompatible",
+    );
   }
   const tooOld = releaseProblem(newestCommandOf(head.headers, protocol), needed);
-  if (tooOld !== null) return new ChannelFailure(`${url}: ${tooOld}`, "refused");
+  if (tooOld !== null) return new ChannelFailure(`${url}: ${tooOld}`, "refused", "incompatible");
   const serverVersion = head.headers.get("x-server-version") ?? "";
   const lease = parseLeaseSettings(head.headers);
   if (typeof lease === "string") return new ChannelFailure(`${url}: ${lease}`, "refused");
@@ -159,17 +173,22 @@ function refused(
 ): ChannelFailure {
   const field = (name: string): string => head.headers.get(name)?.toLowerCase() ?? "";
   const body = utf8Text(received.subarray(head.bodyOffset).subarray(0, REFUSAL_BYTES_MAX)).trim();
+  const isOwnCluster = field("x-etcd-cluster-id") === hello.clusterId.toString(16);
+  const isDialedMember = field("x-server-from") === hello.to.toString(16);
   // Only the member that was dialed may say that this one was removed, and only if it is in the
   // same cluster.
-  const isRemoved =
-    head.status === 410 &&
-    field("x-etcd-cluster-id") === hello.clusterId.toString(16) &&
-    field("x-server-from") === hello.to.toString(16);
+  const isRemoved = head.status === 410 && isOwnCluster && isDialedMember;
   // Other servers, such as etcd, do not know the path, or ignore the upgrade.
   const isForeign = (head.status === 404 || head.status < 400) && field("x-server-from") === "";
-  const cause = isForeign ? `${NOT_A_MEMBER}: ` : "";
-  const reason = `${url}: ${cause}${head.status} ${body.startsWith("<") ? "with a web page" : body}`;
-  return new ChannelFailure(reason, isRemoved ? "removed" : "refused");
+  const prefix = isForeign ? `${NOT_A_MEMBER}: ` : "";
+  const reason = `${url}: ${prefix}${head.status} ${body.startsWith("<") ? "with a web page" : body}`;
+  let cause: PeerCause | undefined = isForeign ? "not-a-member" : undefined;
+  if (head.status === 403 && isDialedMember) cause = "certificate";
+  if (head.status === 403 && field("cairn-cause") === "join-secret") cause = "join-secret";
+  if (head.status === 412 && field("x-server-from") !== "") {
+    cause = !isOwnCluster ? "other-cluster" : isDialedMember ? "incompatible" : "other-member";
+  }
+  return new ChannelFailure(reason, isRemoved ? "removed" : "refused", cause);
 }
 
 function isWhole(head: ResponseHead, received: Uint8Array): boolean {

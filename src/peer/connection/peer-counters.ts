@@ -2,8 +2,9 @@
  * Counts what happens on all connections with one other member. The metrics page shows the counters
  * as etcd's etcd_network_* metrics.
  */
+
 import { exponentialBuckets, Histogram } from "../../base/metrics.ts";
-import type { SegmentCounts } from "./peer-socket.ts";
+import type { DialProblem, SegmentCounts } from "./peer-socket.ts";
 
 export class PeerCounters {
   sentBytes = 0;
@@ -26,10 +27,11 @@ export interface PeerStatistics {
   readonly member: bigint;
   readonly isActive: boolean;
   /** See `PeerLink`. */
-  readonly dialError: string | null;
+  readonly dialError: DialProblem | null;
+  readonly pendingDial: DialProblem | null;
   readonly advertisedUrls: readonly string[];
   /** See `DialProbe`. */
-  readonly probeError: string | null;
+  readonly probeError: DialProblem | null;
   readonly activeSinceMs: number;
   readonly roundTripMs: number;
   /** The recent median of each lane, and the minimum since the member connected. Each is NaN while it is unknown. */

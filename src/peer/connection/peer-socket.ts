@@ -2,6 +2,8 @@
  * The part of a socket that the transport uses. Sockets of node:net and node:tls have this shape,
  * and so do those of tests.
  */
+import type { PeerCause } from "../../base/causes.ts";
+
 export interface PeerSocket {
   /**
    * Writes bytes. Returns false if they have to wait; `drain` follows then. The caller must not
@@ -30,7 +32,22 @@ export type Dial = (
 ) => Dialing;
 
 export interface Dialing {
+  /** Whether TCP has connected, and the TLS handshake has not finished. */
+  isInHandshake?(): boolean;
   cancel(): void;
+}
+
+/** What a member reports about a connection that it could not open. */
+export interface DialProblem {
+  readonly reason: string;
+  readonly cause: PeerCause | undefined;
+}
+
+/** The packets with certificates are the first large ones, so a wrong MTU stops a TLS handshake. */
+export function dialTimeout(urls: string, isInHandshake: boolean): DialProblem {
+  return isInHandshake
+    ? { reason: `dial ${urls}: TLS handshake timeout`, cause: "handshake-timeout" }
+    : { reason: `dial ${urls}: i/o timeout`, cause: "timeout" };
 }
 
 /** Reason why a dial failed. */
@@ -44,8 +61,10 @@ export class DialFailure {
   readonly isRefusal: boolean;
   /** True if the host responded that nothing listens on the port. */
   readonly isPortClosed: boolean;
+  readonly cause: PeerCause | undefined;
 
-  constructor(reason: string, isRefusal: boolean, isPortClosed: boolean = false) {
+  constructor(reason: string, isRefusal: boolean, isPortClosed = false, cause?: PeerCause) {
+    this.cause = cause;
     this.reason = reason;
     this.isRefusal = isRefusal;
     this.isPortClosed = isPortClosed;

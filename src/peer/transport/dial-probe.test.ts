@@ -8,7 +8,7 @@ async function connectedPair(network = new SimNetwork()) {
   await network.pass(2000);
   const probe = async () => {
     await Promise.all([a.transport.probeDials(2000), network.pass(2100)]);
-    return a.transport.statistics()[0].probeError;
+    return a.transport.statistics()[0].probeError?.reason ?? null;
   };
   return { network, a, b, probe };
 }

@@ -6,13 +6,14 @@
  * Both connections end together. Otherwise heartbeats could keep a leader in office whose entries
  * no longer reach anybody.
  */
+
 import { ChannelRace, type WonChannel } from "../connection/channel-race.ts";
 import { ChannelFailure } from "../connection/open-channel.ts";
 import type { OutstandingRequests } from "../connection/outstanding-requests.ts";
 import { type ConnectionOwner, PeerConnection } from "../connection/peer-connection.ts";
 import type { PeerCounters } from "../connection/peer-counters.ts";
 import type { PeerServices } from "../connection/peer-services.ts";
-import type { PeerSocket, SegmentCounts } from "../connection/peer-socket.ts";
+import type { DialProblem, PeerSocket, SegmentCounts } from "../connection/peer-socket.ts";
 import type { Lane } from "../port.ts";
 import { hasUrgentChannel } from "../wire/hello.ts";
 
@@ -33,7 +34,7 @@ export interface OutgoingChannelsOwner extends ConnectionOwner {
   readonly counters: PeerCounters;
   readonly requests: Pick<OutstandingRequests, "extendBulk">;
   /** Receives the reason why a dial failed, or null if it succeeded. */
-  noteDial(error: string | null): void;
+  noteDial(problem: DialProblem | null): void;
 }
 
 export class OutgoingChannels {
@@ -135,7 +136,10 @@ export class OutgoingChannels {
     this.#dialing = new ChannelRace(this.#services, target, (outcome) => {
       this.#dialing = null;
       if (outcome instanceof ChannelFailure) {
-        this.#owner.noteDial(`connection for urgent messages: ${outcome.reason}`);
+        this.#owner.noteDial({
+          ...outcome,
+          reason: `connection for urgent messages: ${outcome.reason}`,
+        });
         return;
       }
       this.#owner.noteDial(null);

@@ -5,6 +5,7 @@
  *
  *   idle -> dialing -> connected -> waiting -> dialing ...    and `end` from every state
  */
+
 import type { Logger, Timer } from "../../io/index.ts";
 import { Backoff } from "../../io/index.ts";
 import type { Message } from "../../raft/index.ts";
@@ -19,6 +20,7 @@ import type { PeerConnection } from "../connection/peer-connection.ts";
 import { PeerCounters, type PeerStatistics } from "../connection/peer-counters.ts";
 import type { PeerServices } from "../connection/peer-services.ts";
 import { backoffMsMaxAfter } from "../connection/peer-services.ts";
+import type { DialProblem } from "../connection/peer-socket.ts";
 import type { Lane, PeerAnswer } from "../port.ts";
 import { FRAME_ANSWER } from "../wire/frame.ts";
 import { hasProposalTerms, hasUrgentChannel } from "../wire/hello.ts";
@@ -44,7 +46,7 @@ export class PeerLink implements OutgoingChannelsOwner {
   /** Election timeout that the member has reported, or Infinity. */
   electionTimeoutMs = Number.POSITIVE_INFINITY;
   /** Why the latest dial failed; null if it succeeded. */
-  dialError: string | null = null;
+  dialError: DialProblem | null = null;
   /** URLs that the member advertises on its own connection to this one; empty without such a connection. */
   advertisedUrls: readonly string[] = [];
   readonly #services: PeerServices;
@@ -335,8 +337,14 @@ export class PeerLink implements OutgoingChannelsOwner {
     this.#channels.start(head);
   }
 
-  noteDial(reason: string | null): void {
-    this.dialError = reason;
+  /** How the dial that is under way would fail if it timed out now. */
+  get pendingDial(): DialProblem | null {
+    return this.#dialing?.timeout() ?? null;
+  }
+
+  noteDial(problem: DialProblem | null): void {
+    this.dialError = problem;
+    const reason = problem?.reason ?? null;
     const logged = this.#loggedReasons;
     if (reason === null || logged.has(reason) || logged.size >= LOGGED_REASONS_MAX) return;
     logged.add(reason);
@@ -348,7 +356,7 @@ export class PeerLink implements OutgoingChannelsOwner {
   }
 
   #failed(failure: ChannelFailure): void {
-    this.noteDial(failure.reason);
+    this.noteDial(failure);
     this.#urlIndex++;
     this.#retryLater(failure.kind);
     if (failure.kind === "removed") this.#services.noteRemoved();

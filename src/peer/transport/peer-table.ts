@@ -74,6 +74,7 @@ export class PeerTable {
         member: link.member,
         isActive: link.isActive,
         dialError: link.dialError,
+        pendingDial: link.pendingDial,
         probeError: link.probe.error,
         advertisedUrls: link.advertisedUrls,
         activeSinceMs: link.activeSinceMs,

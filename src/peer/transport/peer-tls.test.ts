@@ -2,6 +2,7 @@
 
 import { afterEach, expect, test } from "bun:test";
 import { readFileSync } from "node:fs";
+import { createServer } from "node:net";
 import { makeAuthority } from "../../../test/support/certificates.ts";
 import { WAIT_MS } from "../../../test/support/limits.ts";
 import { until } from "../../../test/support/until.ts";
@@ -34,6 +35,7 @@ async function pair(a: TlsFiles, b: TlsFiles): Promise<[TestMember, TestMember]>
 
 const errors = (member: TestMember): string =>
   member.log.lines.map(({ message, fields }) => `${message}: ${fields.error}`).join("\n");
+const linkOf = (member: TestMember) => member.transport.statistics()[0];
 
 test("members with certificates of one authority talk, large messages too", async () => {
   const [a, b] = await pair(await identity("m1"), await identity("m2"));
@@ -57,6 +59,18 @@ test("a member of another authority is let in nowhere", async () => {
   await until(() => errors(a).includes("failed to reach peer"));
   await until(() => errors(b).includes("failed to reach peer"));
   expect(a.isConnectedTo(b) || b.isConnectedTo(a)).toBe(false);
+  await until(() => linkOf(a).dialError?.cause === "certificate");
+});
+
+test("a handshake that stalls is told apart from a connection that does not open", async () => {
+  const silent = createServer((socket) => cleanups.push(() => socket.destroy()));
+  await new Promise((resolve) => silent.listen(0, "127.0.0.1", resolve));
+  cleanups.push(() => silent.close());
+  const a = await start({ id: 1n, tls: await identity("m1") });
+  const url = `https://127.0.0.1:${silent.address().port}`;
+  a.transport.setPeers([{ id: 2n, peerUrls: [url] }]);
+  await until(() => linkOf(a).pendingDial?.cause === "handshake-timeout");
+  expect(linkOf(a).pendingDial.reason).toBe(`dial ${url}: TLS handshake timeout`);
 });
 
 test("a plain member does not reach one with TLS, nor the other way round", async () => {
@@ -66,6 +80,7 @@ test("a plain member does not reach one with TLS, nor the other way round", asyn
   b.transport.setPeers([{ id: 1n, peerUrls: [a.url.replace("https:", "http:")] }]);
   await until(() => errors(a).includes("failed to reach peer"));
   await until(() => errors(b).includes("failed to reach peer"));
+  await until(() => linkOf(a).dialError?.cause === "no-tls");
 });
 
 test("allowed common names hold for who accepts and for who dials", async () => {

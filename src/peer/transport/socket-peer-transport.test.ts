@@ -271,6 +271,8 @@ describe("requests", () => {
 });
 
 describe("who is let in", () => {
+  const causeOf = (member) => member.transport.statistics()[0].dialError?.cause;
+
   test("a member of another cluster is refused with the cause", async () => {
     const a = await start({ id: 1n });
     const b = await start({ id: 2n, clusterId: 5n });
@@ -288,6 +290,7 @@ describe("who is let in", () => {
       "remote-peer-server-name": "2",
       "remote-peer-cluster-id": "5",
     });
+    await until(() => causeOf(b) === "other-cluster");
   });
 
   test("another member at the address, and an older version", async () => {
@@ -301,6 +304,7 @@ describe("who is let in", () => {
       b.log.lines.some(({ fields }) => `${fields.error}`.includes("(3.6.4 is too old)")),
     );
     expect(b.removals).toBe(0);
+    await until(() => causeOf(a) === "other-member" && causeOf(b) === "incompatible");
   });
 
   test("a member of the cluster that is not known here is let in and answered", async () => {
@@ -325,6 +329,7 @@ describe("who is let in", () => {
     a.transport.setPeers([{ id: 2n, peerUrls: [`http://127.0.0.1:${other.port}`] }]);
     const wanted = "the remote endpoint is not a cairn member: 404 404 page not found";
     await until(() => a.log.lines.some(({ fields }) => `${fields.error}`.endsWith(wanted)));
+    await until(() => causeOf(a) === "not-a-member");
   });
 
   test("a listener whose transport has stopped says so", async () => {

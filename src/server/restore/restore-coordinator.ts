@@ -2,6 +2,8 @@
  * Serves the requests of an operator who restores the cluster. The member that receives the first
  * one coordinates the restore, and other members forward later requests to it.
  */
+import * as z from "zod/mini";
+import { restoreStatus } from "../../api/answers/restore-status.ts";
 import {
   EtcdError,
   errNoLeader,
@@ -38,6 +40,20 @@ const UPLOAD_QUOTAS_MAX = 4;
 const REPLACED = "another restore has replaced this one";
 const UNARCHIVED =
   "the restore is applied, but its log entry is not in the archive yet; check `cairn ctl doctor`";
+
+const id = z.string();
+const FORWARDED_ACTION = z.union([
+  z.object({ action: z.literal("upload"), id, offset: z.number() }),
+  z.object({
+    action: z.literal("commit"),
+    id,
+    withUsers: z.boolean(),
+    minRevision: z.exactOptional(z.number()),
+  }),
+  z.object({ action: z.enum(["status", "abandon"]), id }),
+]);
+/** The client may know fields that this member does not. */
+const FORWARDED_STATUS = z.looseObject(restoreStatus.shape);
 
 type Derived = "exchange" | "ports" | "connectedPeers" | "propose" | "archiveWarnings";
 
@@ -111,7 +127,9 @@ export class RestoreCoordinator {
     const line = utf8(`${JSON.stringify({ ...request, chunk: undefined })}\n`);
     const body = request.action === "upload" ? concatBytes([line, request.chunk]) : line;
     const response = await requestPeer(transport, coordinator, FORWARD_REQUEST, body, "bulk");
-    if (response?.status === 0) return JSON.parse(utf8Text(response.body)) as RestoreStatus;
+    if (response?.status === 0) {
+      return FORWARDED_STATUS.parse(JSON.parse(utf8Text(response.body))) as RestoreStatus;
+    }
     if (response !== null) throw new EtcdError(response.status, utf8Text(response.body));
     const message = `member ${hexId(coordinator)}, which coordinates the restore, does not respond`;
     return this.#applied(request.id, new EtcdError(GrpcCode.Unavailable, message));
@@ -119,8 +137,10 @@ export class RestoreCoordinator {
 
   async #serveForwarded(body: Uint8Array): Promise<RestoreStatus> {
     const end = body.indexOf(NEWLINE);
-    const request = JSON.parse(utf8Text(body.subarray(0, end)));
-    return this.#serve({ ...request, chunk: body.subarray(end + 1) });
+    const request = FORWARDED_ACTION.parse(JSON.parse(utf8Text(body.subarray(0, end))));
+    return this.#serve(
+      request.action === "upload" ? { ...request, chunk: body.subarray(end + 1) } : request,
+    );
   }
 
   async #serve(request: Exclude<RestoreAction, { action: "begin" }>): Promise<RestoreStatus> {

@@ -83,7 +83,7 @@ export {
   type ImageSummary,
   sealImage,
 } from "./restore-image.ts";
-export { previewRestore, type RestorePreview } from "./restore-preview.ts";
+export { previewRestore, type RestorePreview, restorePreview } from "./restore-preview.ts";
 export {
   decodeRestoreRequest,
   encodeRestoreCancellation,

@@ -2,8 +2,11 @@
  * The image of a restore is a database with the keys, leases and users of a source, and nothing about a cluster.
  * At the restore's log entry, the image receives everything else from the live database and then replaces it.
  */
+import type * as z from "zod/mini";
+import { imageSummary } from "../../api/answers/restore-status.ts";
 import { assert } from "../../base/assert.ts";
 import { utf8, utf8Text } from "../../base/bytes.ts";
+import { parseStored } from "../../base/stored-json.ts";
 import {
   type BucketName,
   type Database,
@@ -30,19 +33,7 @@ export const AUTH_BUCKETS: readonly BucketName[] = ["auth", "authUsers", "authRo
 const CLUSTER_BUCKETS: readonly BucketName[] = ["members", "members_removed", "cluster", "alarm"];
 const META_IMAGE = utf8("cairnImage");
 
-/** Describes an image. The image stores it until it is adopted. */
-export interface ImageSummary {
-  readonly sourceRevision: number;
-  readonly keys: number;
-  readonly keptLeases: number;
-  readonly droppedLeases: number;
-  /** Number of the source's keys that were dropped because they had a lease. */
-  readonly droppedKeys: number;
-  readonly users: number;
-  readonly roles: number;
-  /** Whether authentication was enabled in the source. */
-  readonly hasAuth: boolean;
-}
+export type ImageSummary = Readonly<z.output<typeof imageSummary>>;
 
 /** Completes an image whose rows have been copied. */
 export function sealImage(image: Database, summary: ImageSummary): void {
@@ -54,7 +45,7 @@ export function sealImage(image: Database, summary: ImageSummary): void {
 export function readImageSummary(image: Database): ImageSummary {
   const value = image.get("meta", META_IMAGE);
   if (value === undefined) throw new DatabaseDamage(image.path, "it is not the image of a restore");
-  return JSON.parse(utf8Text(value)) as ImageSummary;
+  return parseStored(utf8Text(value), "the summary of an image", imageSummary);
 }
 
 /**

@@ -1,4 +1,6 @@
 /** Compares the image of a restore with the live state, so that the operator sees what would change. */
+import * as z from "zod/mini";
+import { imageSummary } from "../../api/answers/restore-status.ts";
 import { budget, type Steps } from "../../base/budget.ts";
 import { concatBytes, equalBytes, utf8 } from "../../base/bytes.ts";
 import { goQuote } from "../../base/go-quote.ts";
@@ -11,7 +13,7 @@ import {
   type StoreLoader,
 } from "../../mvcc/index.ts";
 import type { ReplicatedState } from "./replicated-state.ts";
-import { type ImageSummary, readImageSummary } from "./restore-image.ts";
+import { readImageSummary } from "./restore-image.ts";
 
 const EXAMPLES_MAX = 5;
 const EXAMPLE_BYTES_MAX = 200;
@@ -23,23 +25,27 @@ const KUBERNETES_VALUES = [utf8("k8s\0"), utf8("k8s:enc:")];
 /** These keys identify a cluster that stores JSON. Service registries also use `/registry/`, so that is not enough. */
 const KUBERNETES_KEYS = [utf8("/registry/namespaces/"), utf8("/registry/pods/")];
 
-export interface RestorePreview {
-  readonly source: ImageSummary;
+const keys = z.array(z.string());
+
+export const restorePreview = z.object({
+  source: imageSummary,
   /** Revision of the cluster with which the image was compared. */
-  readonly revision: number;
-  readonly added: number;
+  revision: z.number(),
+  added: z.number(),
   /** Number of keys whose value or lease differs. */
-  readonly changed: number;
-  readonly removed: number;
-  readonly unchanged: number;
+  changed: z.number(),
+  removed: z.number(),
+  unchanged: z.number(),
   /** A few keys of each kind, quoted and escaped. */
-  readonly examples: Readonly<Record<"added" | "changed" | "removed", readonly string[]>>;
-  readonly liveLeases: number;
-  readonly liveUsers: number;
-  readonly liveHasAuth: boolean;
+  examples: z.object({ added: keys, changed: keys, removed: keys }),
+  liveLeases: z.number(),
+  liveUsers: z.number(),
+  liveHasAuth: z.boolean(),
   /** Whether the image has objects of Kubernetes, whose controllers must restart after a restore. */
-  readonly hasKubernetesObjects: boolean;
-}
+  hasKubernetesObjects: z.optional(z.boolean()),
+});
+
+export type RestorePreview = Readonly<z.output<typeof restorePreview>>;
 
 /** `imageKeys` must have loaded the whole image. The cluster may apply entries between the steps. */
 export function* previewRestore(

@@ -1,5 +1,5 @@
 /** Asks one member for its report. A member that does not respond is a result, not an error. */
-import type { MemberStatus } from "../../../api/answers/index.ts";
+
 import { EtcdError, type StatusResponse } from "../../../api/index.ts";
 import { hexId } from "../../../base/hex-id.ts";
 import { ETCD_VERSION } from "../../../base/version.ts";
@@ -13,13 +13,14 @@ import {
   UNKNOWN,
 } from "../../../inspect/doctor/index.ts";
 import { onlyWith } from "../endpoint-commands.ts";
-import { CATCHING_UP, type MemberPage, memberPage } from "../member-page.ts";
+import { type MemberPage, memberPage } from "../member-page.ts";
 import { errorText, isLostAnswer, type Session } from "../session.ts";
+import { jsonPage } from "./json-pages.ts";
 import { MetricsPage } from "./metrics-page.ts";
-import { reportOf, type Variables } from "./report-from-metrics.ts";
-import { waitingReason } from "./waiting-members.ts";
+import { reportOf } from "./report-from-metrics.ts";
+import { waitingOf } from "./waiting-members.ts";
 
-export interface MemberResult extends Pick<MemberFacts, "problem" | "report" | "isCatchingUp"> {
+export interface MemberResult extends Pick<MemberFacts, "problem" | "report" | "waiting"> {
   readonly isOfEtcd?: boolean;
   /** Whether it serves its public pages, although it failed a request. A login, for example, needs a leader. */
   readonly isRunning?: boolean;
@@ -40,14 +41,11 @@ export async function askMember(
       readMember({ ...session, client }, id, endpoint, unchecked),
     );
   } catch (error) {
-    const failure = session.failures.get(endpoint) ?? errorText(error);
-    const problem = (await waitingReason(session, endpoint, failure)) ?? failure;
-    const isCatchingUp = problem === CATCHING_UP;
-    const own =
-      isCatchingUp || session.reached.has(endpoint)
-        ? memberStatusOf(await memberPage(session, endpoint, "/status"))
-        : UNKNOWN;
-    return { problem, report: null, isRunning: own?.memberId === hexId(id), isCatchingUp };
+    const problem = session.failures.get(endpoint) ?? errorText(error);
+    const waiting = await waitingOf(session, endpoint, problem);
+    const hasPages = waiting?.cause === "catching-up" || session.reached.has(endpoint);
+    const own = hasPages ? await jsonPage(session, endpoint, "/status") : UNKNOWN;
+    return { problem, report: null, isRunning: own?.memberId === hexId(id), waiting };
   }
 }
 
@@ -57,12 +55,10 @@ export async function relayedReports(
   endpoints: readonly string[],
 ): Promise<Map<string, MemberReport>> {
   const pages = await Promise.all(
-    endpoints.map((each) => memberPage(session, each, "/debug/vars?reports=all")),
+    endpoints.map((each) => jsonPage(session, each, "/debug/vars", "?reports=all")),
   );
   const relayed = new Map<string, MemberReport>();
-  for (const [id, value] of pages.flatMap((page) =>
-    Object.entries(variablesOf(page).reports ?? {}),
-  )) {
+  for (const [id, value] of pages.flatMap((page) => Object.entries(page?.reports ?? {}))) {
     const report = ownReport.safeParse(value).data;
     if (report === undefined) continue;
     const version = report.version && releaseText(ETCD_VERSION, report.version);
@@ -81,8 +77,8 @@ async function readMember(
   const status = await session.client.maintenance.status({}, session.bounded);
   // The request comes before the report, which then also shows what has held it up.
   const probe = await probeLeader(session, endpoint, status);
-  const vars = await memberPage(session, endpoint, "/debug/vars?check-archive&reports=own");
-  const variables = variablesOf(vars);
+  const vars = await jsonPage(session, endpoint, "/debug/vars", "?check-archive&reports=own");
+  const variables = vars ?? {};
   const askedMs = clock.wallMs();
   const page = await memberPage(session, endpoint, "/metrics");
   // The date of a page is rounded down to seconds.
@@ -101,13 +97,10 @@ async function readMember(
   const isOfEtcd = page.status === 200 && metrics.value("cairn_disk_stalled_seconds") === null;
   let own: Fact<OwnReport> = ownReport.safeParse(variables.reports?.[hexId(id)]).data;
   if (own === UNKNOWN) {
-    own = reportOf(
-      status,
-      metrics,
-      variables,
-      memberStatusOf(await memberPage(session, endpoint, "/status")),
+    own = reportOf(status, metrics, variables, await jsonPage(session, endpoint, "/status"));
+    unchecked.push(
+      ...uncheckedOf(endpoint, page, vars !== undefined, !isOfEtcd && !variables.diagnostics),
     );
-    unchecked.push(...uncheckedOf(endpoint, page, vars, !isOfEtcd && !variables.diagnostics));
   }
   const report: MemberReport = {
     ...own,
@@ -133,7 +126,7 @@ async function probeLeader(
   const unknown = { isCutOff: UNKNOWN, isUpToDate: UNKNOWN, failsWrites: UNKNOWN };
   // etcd 3.4 ignores `linearizable`.
   if (status.leader === 0n || status.isLearner || status.version.startsWith("3.4.")) return unknown;
-  const { settings } = variablesOf(await memberPage(session, endpoint, "/debug/vars"));
+  const { settings } = (await jsonPage(session, endpoint, "/debug/vars")) ?? {};
   const timeoutMs = Math.max(
     session.bounded.timeoutMs ?? 0,
     Number(settings?.["election-timeout"] ?? 0),
@@ -154,7 +147,7 @@ async function probeLeader(
 function uncheckedOf(
   endpoint: string,
   metrics: MemberPage,
-  vars: MemberPage,
+  hasSettings: boolean,
   lacksDiagnostics: boolean,
 ): string[] {
   if (metrics.status !== 200) {
@@ -162,17 +155,13 @@ function uncheckedOf(
     const consequence = "so its disk, memory, network and archive were not checked";
     return [`The metrics of ${endpoint} could not be read (${reason}), ${consequence}.`];
   }
-  if (vars.status !== 200) {
+  if (!hasSettings) {
     return [`The settings of ${endpoint} could not be read, so they were not checked.`];
   }
   const unknown = "its cluster-wide settings and its access to the archive are unknown";
   return lacksDiagnostics
     ? [`The member at ${endpoint} runs an earlier release, so ${unknown}.`]
     : [];
-}
-
-function variablesOf({ status, text }: MemberPage): Variables {
-  return status === 200 ? JSON.parse(text) : {};
 }
 
 function releaseText(apiVersion: string, release: string): string {
@@ -187,11 +176,6 @@ export function versionOf(
   if (status !== 200 && apiVersion === ETCD_VERSION) return UNKNOWN;
   const release = /"cairn":"([\w.+-]+)"/.exec(text)?.[1];
   return release === undefined ? apiVersion : releaseText(apiVersion, release);
-}
-
-function memberStatusOf({ status, text }: MemberPage): MemberStatus | undefined {
-  if (status !== 200 || !text.includes('"connectedVoters"')) return undefined;
-  return JSON.parse(text) as MemberStatus;
 }
 
 function awaitsRestore({ client, bounded }: Session): Promise<boolean> {

@@ -2,8 +2,7 @@
  * Collects the data for all checks from a cluster. A member that does not answer is recorded, not
  * an error.
  */
-import type { ClusterOverview } from "../../../api/answers/index.ts";
-import { EtcdError, GrpcCode, type TopReport } from "../../../api/index.ts";
+import { EtcdError, GrpcCode } from "../../../api/index.ts";
 import { hexId } from "../../../base/hex-id.ts";
 import {
   type ClusterFacts,
@@ -16,9 +15,9 @@ import {
   UNKNOWN,
 } from "../../../inspect/doctor/index.ts";
 import { onlyWith } from "../endpoint-commands.ts";
-import { memberPage } from "../member-page.ts";
 import type { Session } from "../session.ts";
 import { askMember, relayedReports } from "./ask-member.ts";
+import { jsonPage } from "./json-pages.ts";
 
 /**
  * Collects the facts, and adds a sentence to `unchecked` for each source that cannot be read. Throws
@@ -31,6 +30,12 @@ export async function clusterFacts(session: Session, unchecked: string[]): Promi
   const advertised = list.members.flatMap(({ clientURLs }) => clientURLs.slice(0, 1));
   const responders = new Map<string, bigint>();
   const views = viewsOf(session, [...new Set([...session.endpoints, ...advertised])], responders);
+  // These time out together with the members' probes if the cluster is slow.
+  const ofCluster = Promise.all([
+    orNull(client.maintenance.alarm({}, bounded)),
+    isAuthEnabled(session),
+    quorumOf(session),
+  ]);
   const members = await Promise.all(
     list.members.map(async ({ ID: id, name, isLearner, clientURLs }) => {
       const [first, ...others] = clientURLs;
@@ -54,10 +59,8 @@ export async function clusterFacts(session: Session, unchecked: string[]): Promi
     .map(({ endpoint }) => endpoint);
   const isScarce = members.some(({ report }) => report !== null && needsPrefixes(report));
   const allRespond = responding.length === members.length;
-  const [alarms, auth, hasQuorum, downIds, relayed] = await Promise.all([
-    orNull(client.maintenance.alarm({}, bounded)),
-    isAuthEnabled(session),
-    quorumOf(session),
+  const [[alarms, auth, hasQuorum], downIds, relayed] = await Promise.all([
+    ofCluster,
     allRespond ? [] : downIdsOf(session, members),
     relayedReports(session, allRespond ? [] : responding),
   ]);
@@ -136,9 +139,8 @@ async function downIdsOf(
   members: readonly MemberFacts[],
 ): Promise<Fact<bigint[]>> {
   for (const endpoint of session.endpoints) {
-    const { status, text } = await memberPage(session, endpoint, "/cluster");
-    if (status !== 200) continue;
-    const { members: seen } = JSON.parse(text) as ClusterOverview;
+    const seen = (await jsonPage(session, endpoint, "/cluster"))?.members;
+    if (seen === undefined) continue;
     // A frozen member keeps its connections for a while, so only a member that reported its state is running.
     const running = seen.filter(({ version }) => version !== undefined).map(({ id }) => id);
     return members.map(({ id }) => id).filter((id) => !running.includes(hexId(id)));
@@ -147,10 +149,8 @@ async function downIdsOf(
 }
 
 async function spaceOf(session: Session, endpoint: string): Promise<Fact<PrefixFacts>> {
-  const { status, text } = await memberPage(session, endpoint, "/debug/top");
-  if (status !== 200) return UNKNOWN;
-  const { space: prefixes, unattributedBytes } = JSON.parse(text) as TopReport;
-  return { prefixes, unattributedBytes };
+  const top = await jsonPage(session, endpoint, "/debug/top");
+  return top && { prefixes: top.space, unattributedBytes: top.unattributedBytes };
 }
 
 /** Returns null for a request that fails because there is no leader or the user is not root. */

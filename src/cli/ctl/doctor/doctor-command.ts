@@ -3,7 +3,6 @@
  * them.
  */
 
-import type { ClusterOverview } from "../../../api/answers/index.ts";
 import { EtcdError, errNotSupportedForLearner, GrpcCode } from "../../../api/index.ts";
 import { withoutEndSlash } from "../../../base/directory-path.ts";
 import { rebuildAdvice } from "../../../base/recovery-advice.ts";
@@ -25,10 +24,10 @@ import { withManualPaths } from "../../manual-path.ts";
 import { plainLine } from "../../output/plain-line.ts";
 import type { ControlContext } from "../context.ts";
 import { onlyWith } from "../endpoint-commands.ts";
-import { memberPage } from "../member-page.ts";
 import { errorText, isLostAnswer, type Session, withSession } from "../session.ts";
 import { clusterFacts } from "./cluster-facts.ts";
 import { emptyPasswordFindings } from "./empty-passwords.ts";
+import { jsonPage } from "./json-pages.ts";
 import { quorumFinding } from "./lost-quorum.ts";
 import { waitingFindings } from "./waiting-members.ts";
 
@@ -142,12 +141,9 @@ async function findingsThroughLearner(
 
 async function voterEndpoints(session: Session): Promise<string[]> {
   for (const endpoint of session.endpoints) {
-    const { status, text } = await memberPage(session, endpoint, "/cluster");
-    if (status !== 200) continue;
-    const { members } = JSON.parse(text) as ClusterOverview;
-    return members
-      .filter((member) => !member.isLearner && member.isReachable && member.endpoint !== "")
-      .map((member) => member.endpoint);
+    const members = (await jsonPage(session, endpoint, "/cluster"))?.members;
+    if (members === undefined) continue;
+    return members.flatMap((each) => (!each.isLearner && each.isReachable && each.endpoint) || []);
   }
   return [];
 }

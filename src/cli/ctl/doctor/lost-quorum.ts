@@ -1,5 +1,5 @@
 /** Recognizes a lost quorum without a login, which itself needs a quorum. */
-import type { MemberStatus } from "../../../api/answers/index.ts";
+
 import {
   CHECK_DISK,
   cutOffFinding,
@@ -9,9 +9,10 @@ import {
 } from "../../../inspect/doctor/index.ts";
 import { memberPage } from "../member-page.ts";
 import type { Session } from "../session.ts";
+import { type Page, parsePage } from "./json-pages.ts";
 import { MetricsPage } from "./metrics-page.ts";
 
-type View = Pick<MemberStatus, "hasLeader"> & Partial<MemberStatus>;
+type View = { readonly hasLeader: boolean } & Partial<Page<"/status">>;
 
 /** Returns null if an endpoint knows a leader and may have a quorum, or if none reports its state. */
 export async function quorumFinding(session: Session): Promise<NamedFinding | null> {
@@ -35,16 +36,16 @@ function findingOf(view: View): NamedFinding | null {
   if (voters !== undefined && 2 * connectedVoters <= voters) {
     return {
       check: "quorum",
-      ...lostQuorumFinding(connectedVoters, voters, management),
+      ...lostQuorumFinding(connectedVoters, voters, management ?? undefined),
     };
   }
   return hasLeader ? null : { check: "quorum", ...noLeaderFinding("The member that responded") };
 }
 
 async function viewOf(session: Session, endpoint: string): Promise<View | null> {
-  const { status, text } = await memberPage(session, endpoint, "/status");
-  if (status === 200 && text.includes('"connectedVoters"')) return JSON.parse(text) as MemberStatus;
-  if (status === 0) return null;
+  const page = await memberPage(session, endpoint, "/status");
+  const view = parsePage("/status", page);
+  if (view !== undefined || page.status === 0) return view ?? null;
   // etcd and older releases have no /status.
   const metrics = new MetricsPage((await memberPage(session, endpoint, "/metrics")).text);
   const hasLeader = metrics.value("etcd_server_has_leader");

@@ -1,25 +1,19 @@
 /** Derives a member's report from its public pages, for etcd, for older releases, and for users other than root. */
-import { diagnostics, type MemberStatus } from "../../../api/answers/index.ts";
+
+import { diagnostics } from "../../../api/answers/index.ts";
 import { divergedIdsOf, type StatusResponse } from "../../../api/index.ts";
 import { type Fact, latenciesOf, type OwnReport, UNKNOWN } from "../../../inspect/doctor/index.ts";
+import type { Page } from "./json-pages.ts";
 import type { MetricsPage } from "./metrics-page.ts";
 
 const SYNCS = "etcd_disk_wal_fsync_duration_seconds";
 const ROUND_TRIPS = "etcd_network_peer_round_trip_time_seconds";
 
-/** The content of /debug/vars. */
-export interface Variables {
-  readonly settings?: Readonly<Record<string, unknown>>;
-  readonly diagnostics?: unknown;
-  /** Reports by member ID, which only root gets. */
-  readonly reports?: Readonly<Record<string, unknown>>;
-}
-
 export function reportOf(
   status: StatusResponse,
   metrics: MetricsPage,
-  variables: Variables,
-  own: Fact<MemberStatus>,
+  variables: Page<"/debug/vars">,
+  own: Fact<Page<"/status">>,
 ): OwnReport {
   const { settings = {} } = variables;
   const number = (name: string): Fact<number> => metrics.value(name) ?? UNKNOWN;

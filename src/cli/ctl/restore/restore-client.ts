@@ -1,7 +1,8 @@
 /** Sends the HTTP requests of a restore to the cluster, and retries them during a failover. */
-import type { SettingsPreview } from "../../../api/index.ts";
+import * as z from "zod/mini";
+import { imageSummary, restoreStatus } from "../../../api/answers/restore-status.ts";
 import { pause } from "../../../io/index.ts";
-import type { ImageSummary, RestorePreview } from "../../../state/machine/index.ts";
+import { restorePreview } from "../../../state/machine/index.ts";
 import { ExitCode, ExitError } from "../../args/index.ts";
 import { memberPage } from "../member-page.ts";
 import type { Session } from "../session.ts";
@@ -10,20 +11,22 @@ const RETRY_MS = 250;
 /** Time for which a request is retried while the cluster is unavailable. */
 const PATIENCE_MS = 60_000;
 
-export interface RestoreStatus {
-  readonly id: string;
-  readonly phase: string;
-  readonly doneBytes: number;
-  readonly totalBytes: number;
-  readonly hasArchive: boolean;
-  readonly warnings: readonly string[];
-  readonly source?: { readonly revision: number; readonly wallMs: number };
-  readonly summary?: ImageSummary;
-  /** Release 0.4.0 lists no settings. */
-  readonly preview?: RestorePreview & Partial<SettingsPreview>;
-  readonly revision?: number;
-  readonly error?: string;
-}
+const quota = z.object({ prefix: z.string(), limitBytes: z.number(), putsPerSecond: z.number() });
+
+/** `-w json` prints the fields that this release does not know, too. Release 0.4.0 lists no settings. */
+const STATUS = z.looseObject({
+  ...restoreStatus.shape,
+  summary: z.optional(z.looseObject(imageSummary.shape)),
+  preview: z.optional(
+    z.looseObject({
+      ...restorePreview.shape,
+      settings: z.exactOptional(z.record(z.string(), z.string())),
+      prefixQuotas: z.exactOptional(z.array(quota)),
+    }),
+  ),
+});
+
+export type RestoreStatus = z.output<typeof STATUS>;
 
 export class RequestError extends ExitError {
   /** HTTP status; 0 if no member responded. */
@@ -57,7 +60,8 @@ export class RestoreClient {
       const endpoint = endpoints[this.#endpoint % endpoints.length]!;
       const { status, text } = await memberPage(this.#session, endpoint, path, { method, body });
       const response = parseObject(text);
-      if (status === 200 && response !== null) return response as unknown as RestoreStatus;
+      const parsed = STATUS.safeParse(response);
+      if (status === 200 && parsed.success) return parsed.data;
       // A token expires during a long restore, and the restore itself invalidates it.
       if (status === 401 && !hasLoggedIn) {
         hasLoggedIn = true;
