@@ -212,7 +212,16 @@ test("records survive a restore of the running cluster, and do not change the ha
   expect([fixture.hash(), plain.rowCount()]).toEqual([plain.fixture.hash(), 0]);
 
   const image = openTestDatabase(new FaultDisk());
-  sealImage(image, { sourceRevision: 1 } as never);
+  sealImage(image, {
+    sourceRevision: 1,
+    keys: 0,
+    keptLeases: 0,
+    droppedLeases: 0,
+    droppedKeys: 0,
+    users: 0,
+    roles: 0,
+    hasAuth: false,
+  });
   const request = { id: "id", sourceRevision: 1, withUsers: false };
   adoptImage(image, fixture.database, { index: 2, term: 1 }, request);
   const record = new IdempotencyRecords(image).find(hashesOf(1));

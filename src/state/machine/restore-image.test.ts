@@ -14,7 +14,16 @@ import { previewRestore } from "./restore-preview.ts";
 import { CommandLog } from "./testing/command-log.ts";
 import { many, put } from "./testing/operations.ts";
 
-const SUMMARY = { sourceRevision: 2 };
+const SUMMARY = {
+  sourceRevision: 2,
+  keys: 0,
+  keptLeases: 0,
+  droppedLeases: 0,
+  droppedKeys: 0,
+  users: 0,
+  roles: 0,
+  hasAuth: false,
+};
 const REQUEST = { id: "second", sourceRevision: 2, withUsers: false };
 const valued = (key, text) => put(key, { value: utf8(text) });
 
@@ -90,7 +99,7 @@ test("an image is adopted only for its own restore, and right after the applied 
   const [image, live] = [imageWith([put("a")]), stateWith([])];
   const adopt = (index, request) => () =>
     adoptImage(image.database, live.database, { index, term: 1 }, request);
-  expect(utf8Text(image.database.get("meta", utf8("cairnImage")))).toBe('{"sourceRevision":2}');
+  expect(utf8Text(image.database.get("meta", utf8("cairnImage")))).toBe(JSON.stringify(SUMMARY));
   expect(image.database.get("meta", META_FINISHED_COMPACTION)).toEqual(revisionKey(2, 0, false));
   expect(adopt(4, REQUEST)).toThrow("must be applied");
   expect(adopt(3, { ...REQUEST, sourceRevision: 1 })).toThrow("the image of another restore");
