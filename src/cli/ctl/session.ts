@@ -41,6 +41,8 @@ export interface Session {
   readonly failures: ReadonlyMap<string, string>;
   /** Endpoints that had an open connection when an attempt failed. */
   readonly reached: ReadonlySet<string>;
+  /** Endpoints that have accepted a connection, which a frozen process also does. */
+  readonly accepted: ReadonlySet<string>;
   /** Options for calls limited by --command-timeout. */
   readonly bounded: CallOptions;
 }
@@ -135,11 +137,20 @@ async function openSession(
   const endpoints = await locate(given);
   const failures = new Map<string, string>();
   const reached = new Set<string>();
+  const accepted = new Set<string>();
+  const dial = dialWithProxy(context.environment);
   const options: ClientOptions = {
     clock: context.clock,
     endpoints,
     tls,
-    dial: dialWithProxy(context.environment),
+    dial: (endpoint, material, listener) =>
+      dial(endpoint, material, {
+        onFailure: (text) => listener.onFailure(text),
+        onOpen: (socket) => {
+          accepted.add(endpoint.name);
+          listener.onOpen(socket);
+        },
+      }),
     dialTimeoutMs: flags.number("dial-timeout"),
     keepaliveTimeMs: flags.number("keepalive-time"),
     keepaliveTimeoutMs: flags.number("keepalive-timeout"),
@@ -158,7 +169,7 @@ async function openSession(
   };
   const client = logsIn ? await loggedInClient(options, fallbackPassword) : new Client(options);
   const bounded = { timeoutMs: flags.number("command-timeout") };
-  return { context, client, printer, endpoints, failures, reached, bounded };
+  return { context, client, printer, endpoints, failures, reached, accepted, bounded };
 }
 
 async function loggedInClient(options: ClientOptions, fallbackPassword = ""): Promise<Client> {

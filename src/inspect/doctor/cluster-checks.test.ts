@@ -258,6 +258,18 @@ const TROUBLES: [string, Partial<ClusterFacts>, [check: string, what: RegExp, re
       [["peers", /m1 cannot connect to m3: any text/, /^Connections open, .* MTU/]],
     ],
     [
+      "a member is too slow for its peers and its clients",
+      {
+        members: [
+          failing(1, ["3"], "dial http://m3:2380: i/o timeout"),
+          member(2),
+          member(3, { report: null, problem: "context deadline exceeded", isSlow: true }),
+        ],
+        downIds: [],
+      },
+      [["members", /^m3 is running and accepts connections, but does not respond in time/, /CPU/]],
+    ],
+    [
       "a member waits for disk space",
       third({ ...down, waiting: { cause: "disk-full", detail: "ENOSPC" } }),
       [

@@ -16,6 +16,8 @@ export interface MemberFacts {
   readonly problem: string | null;
   /** What it waits for, if it runs but serves no requests. */
   readonly waiting?: Fact<Waiting>;
+  /** Whether it has accepted a connection, but let a request time out. */
+  readonly isSlow?: boolean;
   /** Null if neither the member nor one of its peers has provided it. */
   readonly report: MemberReport | null;
 }

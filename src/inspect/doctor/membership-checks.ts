@@ -136,6 +136,15 @@ function unreachableFinding(member: MemberFacts, facts: ClusterFacts): Finding {
       remedy: `Read the end of its log and restart it, or fix the network.${orElse}`,
     };
   }
+  if (member.isSlow && isRunning(member, facts)) {
+    const remedy =
+      "Check its CPU limit, the load and the swapping of its machine, its disk, and any proxy in front of it.";
+    return {
+      severity: "fault",
+      what: `${name} is running and accepts connections, but does not respond in time ${where}`,
+      remedy,
+    };
+  }
   const hasUnseenQuorum = facts.hasQuorum === true && runningVoterCount(facts) < quorumSize(facts);
   if (isRunning(member, facts) || hasUnseenQuorum) {
     const extent = member.report === null ? "not checked" : "not checked directly";

@@ -125,7 +125,8 @@ function failuresOf(facts: ClusterFacts): Failure[] {
       const to = facts.members.find(({ id }) => hexId(id) === problem.memberId);
       if (to === undefined || emptyMemberFinding(to, facts) !== null) return [];
       // The check of the members quotes the error for a member that is down.
-      const persists = isRunning(to, facts) && !hasJustStarted(from) && !hasJustStarted(to);
+      const isResponsive = isRunning(to, facts) && !(to.isSlow && to.report === null);
+      const persists = isResponsive && !hasJustStarted(from) && !hasJustStarted(to);
       return persists || isRejection(problem)
         ? [{ from, to, problem, remedy: remedyOf(problem, facts) }]
         : [];

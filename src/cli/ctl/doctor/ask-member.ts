@@ -1,6 +1,6 @@
 /** Asks one member for its report. A member that does not respond is a result, not an error. */
 
-import { EtcdError, type StatusResponse } from "../../../api/index.ts";
+import { EtcdError, GrpcCode, type StatusResponse } from "../../../api/index.ts";
 import { hexId } from "../../../base/hex-id.ts";
 import { ETCD_VERSION } from "../../../base/version.ts";
 import {
@@ -13,14 +13,15 @@ import {
   UNKNOWN,
 } from "../../../inspect/doctor/index.ts";
 import { onlyWith } from "../endpoint-commands.ts";
-import { type MemberPage, memberPage } from "../member-page.ts";
+import { type MemberPage, memberPage, NO_RESPONSE } from "../member-page.ts";
 import { errorText, isLostAnswer, type Session } from "../session.ts";
 import { jsonPage } from "./json-pages.ts";
 import { MetricsPage } from "./metrics-page.ts";
 import { reportOf } from "./report-from-metrics.ts";
 import { waitingOf } from "./waiting-members.ts";
 
-export interface MemberResult extends Pick<MemberFacts, "problem" | "report" | "waiting"> {
+export interface MemberResult
+  extends Pick<MemberFacts, "problem" | "report" | "waiting" | "isSlow"> {
   readonly isOfEtcd?: boolean;
   /** Whether it serves its public pages, although it failed a request. A login, for example, needs a leader. */
   readonly isRunning?: boolean;
@@ -45,7 +46,9 @@ export async function askMember(
     const waiting = await waitingOf(session, endpoint, problem);
     const hasPages = waiting?.cause === "catching-up" || session.reached.has(endpoint);
     const own = hasPages ? await jsonPage(session, endpoint, "/status") : UNKNOWN;
-    return { problem, report: null, isRunning: own?.memberId === hexId(id), waiting };
+    const isLate = error instanceof EtcdError && error.code === GrpcCode.DeadlineExceeded;
+    const isSlow = isLate && session.accepted.has(endpoint) && NO_RESPONSE.test(problem);
+    return { problem, report: null, isRunning: own?.memberId === hexId(id), waiting, isSlow };
   }
 }
 
