@@ -270,6 +270,21 @@ const TROUBLES: [string, Partial<ClusterFacts>, [check: string, what: RegExp, re
       [["members", /^m3 is running and accepts connections, but does not respond in time/, /CPU/]],
     ],
     [
+      "a member that repairs itself rejects its peers",
+      {
+        members: [
+          failing(1, ["3"], "http://m3:2380: connection closed without a response"),
+          member(2),
+          member(3, { ...down, waiting: { cause: "repair", detail: "" } }),
+        ],
+        downIds: [],
+      },
+      [
+        ["corruption", /^m3 serves no requests, because it is replacing/, /Do not stop another/],
+        ["quorum", /one more failure/, /Bring the missing/],
+      ],
+    ],
+    [
       "a member waits for disk space",
       third({ ...down, waiting: { cause: "disk-full", detail: "ENOSPC" } }),
       [

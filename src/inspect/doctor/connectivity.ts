@@ -19,11 +19,15 @@ export function quorumSize(facts: ClusterFacts): number {
 }
 
 /** Returns whether a member responds, or the cluster reports that it does. */
-export function isRunning(
-  { id, problem, report }: MemberFacts,
-  { downIds }: ClusterFacts,
-): boolean {
+export function isRunning(member: MemberFacts, { downIds }: ClusterFacts): boolean {
+  const { id, problem, report } = member;
+  if (isOutOfService(member)) return false;
   return problem === null || report !== null || downIds?.includes(id) === false;
+}
+
+/** Returns whether a process has stopped its member, and so takes no connections from peers. */
+export function isOutOfService({ waiting }: MemberFacts): boolean {
+  return waiting?.cause === "disk-full" || waiting?.cause === "repair";
 }
 
 export function runningVoterCount(facts: ClusterFacts): number {

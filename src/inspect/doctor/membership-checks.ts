@@ -4,6 +4,7 @@ import type { ClusterFacts, MemberFacts } from "./cluster-facts.ts";
 import {
   dialProblemOf,
   isImpaired,
+  isOutOfService,
   isRunning,
   quorumSize,
   runningVoterCount,
@@ -33,7 +34,7 @@ function isSilent({ report, isLearner }: MemberFacts, facts: ClusterFacts): bool
 
 /** Returns whether another check has found why this member does not respond. */
 function isExplained(member: MemberFacts, facts: ClusterFacts): boolean {
-  if (member.waiting?.cause === "disk-full") return false;
+  if (isOutOfService(member)) return false;
   if (snapshotFinding(member, facts) !== null) return true;
   if (unheardMembers(facts).includes(member)) return true;
   if (member.report !== null && lacksDescriptors(member.report)) return true;
