@@ -1,3 +1,6 @@
+/**
+ * `release-etcd-files`: deletes the files of etcd that a takeover kept. The member may be running.
+ */
 import { ASIDE_ENDING, isEtcdLog } from "../../migrate/index.ts";
 import { takeoverPlaces } from "../../storage/index.ts";
 import { type Command, type FlagSet, stringFlag } from "../args/index.ts";

@@ -1,3 +1,4 @@
+/** The member's side of the files through which `cairn util recover-quorum` requests a recovery. */
 import {
   RECOVERY_ACCEPTED,
   RECOVERY_COMPLETED,

@@ -1,3 +1,8 @@
+/**
+ * Stores the addresses of the other members for a joining member, in a file beside the log, until
+ * its state lists them. After a restart in between, the member can still answer the others. Losing
+ * the file loses no data, but the member then waits for ever and has to be removed and added again.
+ */
 import { NewerFormat } from "../../base/newer-format.ts";
 import { attempt, type Disk } from "../../io/index.ts";
 import type { PeerAddress } from "../../peer/index.ts";

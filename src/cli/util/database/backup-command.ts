@@ -1,3 +1,7 @@
+/**
+ * `backup`: copies the directory of a stopped member, including its log. `--force-new-cluster`
+ * starts a cluster of one from the copy. For a running member, a snapshot is the better backup.
+ */
 import { listContents } from "../../../io/index.ts";
 import { backUpMember } from "../../../storage/offline/index.ts";
 import {

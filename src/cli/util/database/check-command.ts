@@ -1,3 +1,7 @@
+/**
+ * `check v2store`: checks whether the data directory holds keys of etcd's v2 API, which versions
+ * from 3.6 on do not support.
+ */
 import type { MemberPaths } from "../../../base/member-paths.ts";
 import type { Disk } from "../../../io/index.ts";
 import { EtcdLog, isEtcdLog, oldDataIn, readSnapshotFile } from "../../../migrate/index.ts";

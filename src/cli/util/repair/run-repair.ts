@@ -1,3 +1,6 @@
+/**
+ * Runs `repair`: checks the arguments, locks the files, prints the report, and repairs if asked to.
+ */
 import type { MemberPaths } from "../../../base/member-paths.ts";
 import { BunClock } from "../../../io/bun/index.ts";
 import {
