@@ -13,7 +13,7 @@ import {
   UNKNOWN,
 } from "../../../inspect/doctor/index.ts";
 import { onlyWith } from "../endpoint-commands.ts";
-import { type MemberPage, memberPage, NO_RESPONSE } from "../member-page.ts";
+import { type MemberPage, memberPage } from "../member-page.ts";
 import { errorText, isLostAnswer, type Session } from "../session.ts";
 import { jsonPage } from "./json-pages.ts";
 import { MetricsPage } from "./metrics-page.ts";
@@ -37,17 +37,24 @@ export async function askMember(
   unchecked: string[],
 ): Promise<MemberResult> {
   if (endpoint === undefined) return { problem: "it has never started", report: null };
+  let isLoggedIn = false;
   try {
-    return await onlyWith(session, endpoint, (client) =>
-      readMember({ ...session, client }, id, endpoint, unchecked),
-    );
+    return await onlyWith(session, endpoint, (client) => {
+      isLoggedIn = true;
+      return readMember({ ...session, client }, id, endpoint, unchecked);
+    });
   } catch (error) {
     const problem = session.failures.get(endpoint) ?? errorText(error);
     const waiting = await waitingOf(session, endpoint, problem);
     const hasPages = waiting?.cause === "catching-up" || session.reached.has(endpoint);
     const own = hasPages ? await jsonPage(session, endpoint, "/status") : UNKNOWN;
-    const isLate = error instanceof EtcdError && error.code === GrpcCode.DeadlineExceeded;
-    const isSlow = isLate && session.accepted.has(endpoint) && NO_RESPONSE.test(problem);
+    // A login also times out on a member that is merely cut off, and that member still serves its pages.
+    const isSlow =
+      error instanceof EtcdError &&
+      error.code === GrpcCode.DeadlineExceeded &&
+      session.accepted.has(endpoint) &&
+      waiting === undefined &&
+      (isLoggedIn || own === UNKNOWN);
     return { problem, report: null, isRunning: own?.memberId === hexId(id), waiting, isSlow };
   }
 }
