@@ -30,7 +30,7 @@ if [ $is_first = yes ]; then
     cat >>$conf <<END
 $former
 END
-    echo "cairn-kv: copied the settings of this machine's former etcd to $conf." >&2
+    echo "cairn-kv: set up $conf for this machine's existing data. Check it before you start the service." >&2
   fi
   # Older packages of etcd mask the unit when they are removed.
   ! command -v deb-systemd-helper >/dev/null || deb-systemd-helper unmask etcd.service >/dev/null || true

@@ -3,7 +3,7 @@ import { mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from "node
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { BunDisk } from "../../io/bun/index.ts";
-import { silentLogger } from "../../io/index.ts";
+import { DiskError, silentLogger, withMethods } from "../../io/index.ts";
 import { prepareDataDirectory } from "./data-directory.ts";
 
 const scratch = mkdtempSync(join(tmpdir(), "cairn-data-"));
@@ -23,6 +23,17 @@ test.skipIf(process.platform === "win32")("a path below a file is refused in etc
   expect(prepareDataDirectory(new BunDisk(), "/dev/null/x", silentLogger, "new")?.message).toBe(
     "cannot access data directory: mkdir /dev/null/x: not a directory",
   );
+});
+
+test("only a forbidden directory without data may be the mount point of a missing volume", () => {
+  const open = (path) => {
+    throw new DiskError("open", path, "EACCES", "permission denied");
+  };
+  const messageOf = (directory) =>
+    prepareDataDirectory(withMethods(new BunDisk(), { open }), directory, silentLogger, "new")
+      ?.message;
+  expect(messageOf(directoryOf())).toEndWith("not mounted yet, mount it first");
+  expect(messageOf(directoryOf("member/snap/db"))).toEndWith("permission denied");
 });
 
 test.each([

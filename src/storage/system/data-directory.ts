@@ -72,7 +72,8 @@ export function prepareDataDirectory(
     rmSync(probe);
   } catch (error) {
     // A member may be able to start without creating a file.
-    if (!isNoSpace(error)) return refusal(fileErrorText("open", probe, error));
+    const hint = kind === "empty" ? ". If its volume is not mounted yet, mount it first" : "";
+    if (!isNoSpace(error)) return refusal(fileErrorText("open", probe, error) + hint);
   }
   return null;
 }
