@@ -1,102 +1,129 @@
-// Prometheus's evaluator runs the shipped rules over what real members export. Time is stretched: each scrape of the
-// cluster stands for a minute, and the last one for a quarter of an hour.
+// Prometheus's evaluator runs the shipped rules, and those that the chart renders, over what real members export. Time is
+// stretched by repeating the scrapes of a lasting state for a quarter of an hour. While a fault is held, the doctor has to
+// agree with the clients, too. CAIRN_CELLS selects the faults with a regular expression; "." is the whole catalog.
 
 import { describe, expect } from "bun:test";
-import { readFileSync, writeFileSync } from "node:fs";
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { method } from "../../conformance/differential/grpc-client.ts";
 import { cairnCommand } from "../../support/cairn-command.ts";
 import { ClusterProcesses } from "../../support/cluster/cluster-processes.ts";
-import { hold, membersIn } from "../../support/faults/catalog.ts";
+import { CELLS, FAULTS, partsOf } from "../../support/faults/catalog.ts";
+import { observeCell, RULES, SCRAPE_SECONDS, scrape } from "../../support/faults/observed-cell.ts";
 import { WAIT_MS } from "../../support/limits.ts";
 import { concurrentLongTest } from "../../support/long-test.ts";
-import { repositoryDirectory } from "../../support/reference.ts";
 import { lacks } from "../../support/requirements.ts";
 import { runProgram } from "../../support/run-program.ts";
+import { find, render } from "../chart/render.ts";
 
-const RULES = join(repositoryDirectory, "deploy", "monitoring", "alerts.yml");
-const USED_NAMES = new Set(readFileSync(RULES, "utf8").match(/\w+/g));
+const SCRAPES_PER_MINUTE = 60 / SCRAPE_SECONDS;
 const HELD_MINUTES = 15;
 /** These alerts judge the speed and the disk of the machine that runs the test. */
-const OF_THE_MACHINE = "CairnPeersSlow|CairnDisk(Slow|Stalls|AlmostFull)";
+const OF_THE_MACHINE = /CairnPeersSlow|CairnDisk(Slow|Stalls|AlmostFull)/;
 const PAGE = "CairnNoFailureLeft";
+/** Share of the writes through a member that a busy machine may lose by itself. */
+const HARMLESS_SHARE = 0.1;
+const SELECTION =
+  "^(killed/follower|isolated/follower|cannot-dial/follower|wrong-mtu/(follower|all))";
 
 const start = (size, options) =>
   ClusterProcesses.start({ command: cairnCommand("server"), size, ...options });
 
-/** Returns the value of each series that the rules use. */
-async function scrape({ members }) {
-  const samples = new Map();
-  for (const { name, place } of members) {
-    const url = `http://127.0.0.1:${place.clientPort}/metrics`;
-    const page = await fetch(url, { signal: AbortSignal.timeout(10_000) }).then(
-      async (response) => `${await response.text()}\nup 1`,
-      () => "up 0",
-    );
-    for (const [, metric, labels = "", value] of page.matchAll(/^(\w+)(?:\{(.*)\})? (\S+)$/gm)) {
-      const series = `${metric}{job="cairn",instance="${name}",${labels}}`;
-      if (USED_NAMES.has(metric) && Number.isFinite(Number(value)))
-        samples.set(series, Number(value).toFixed(3));
-    }
-  }
-  return samples;
+let chart;
+
+/** Repeats the scrapes. Counters stay at their last value, so that no event happens twice. */
+function held(scrapes) {
+  const counters = Object.entries(scrapes.at(-1)).filter(([name]) =>
+    /_(total|bucket)\{/.test(name),
+  );
+  const repeated = scrapes.map((each) => ({ ...each, ...Object.fromEntries(counters) }));
+  const length = HELD_MINUTES * SCRAPES_PER_MINUTE;
+  return Array.from({ length }, (_, at) => scrapes[at] ?? repeated[at % scrapes.length]);
 }
 
-/** Returns the names of the alerts that fire at any time. */
-async function alertsOf(cluster, earlier = []) {
-  const scrapes = [...earlier, ...Array(HELD_MINUTES).fill(await scrape(cluster))];
-  const input_series = [...new Set(scrapes.flatMap((each) => [...each.keys()]))].map((series) => ({
-    series,
-    values: scrapes.map((each) => each.get(series) ?? "stale").join(" "),
+/** Returns the names of the alerts that fire at any time, which must be the same for both sets of rules. */
+async function allAlertsOf(scrapes) {
+  chart ??= render({ monitoring: { enabled: true } });
+  const job = find(chart, "ServiceMonitor").spec.endpoints[0].relabelings[0].replacement;
+  // Thousands of counters of calls stay at zero, and would only slow down the evaluation.
+  const matters = ([series, value]) =>
+    value !== 0 || !series.startsWith("grpc_server_handled_total");
+  const samples = [...new Set(scrapes)].flatMap(Object.entries).filter(matters);
+  const input_series = [...new Set(samples.map(([series]) => series))].map((series) => ({
+    series: series.replace("{", `{job="${job}",`),
+    values: scrapes.map((each) => each[series]?.toFixed(3) ?? "stale").join(" "),
   }));
-  const expr = `max_over_time(ALERTS{alertstate="firing",alertname!~"${OF_THE_MACHINE}"}[1d])`;
-  const promql_expr_test = [{ expr, eval_time: `${scrapes.length - 1}m`, exp_samples: [] }];
-  const tests = [{ interval: "1m", input_series, promql_expr_test }];
-  const path = join(cluster.directory, "scrapes.json");
-  writeFileSync(path, JSON.stringify({ rule_files: [RULES], tests }));
-  const cmd = ["promtool", "test", "rules", path];
-  const { code, stdout, stderr } = await runProgram({ cmd, limitMs: WAIT_MS });
-  // promtool prints the samples that it did not expect.
-  const names = new Set(`${stdout}${stderr}`.match(/(?<=alertname=")\w+/g));
-  if (code !== 0 && names.size === 0) throw new Error(`${stdout}${stderr}`);
-  return [...names].sort();
+  const expr = 'max_over_time(ALERTS{alertstate="firing"}[1d])';
+  const eval_time = `${(scrapes.length - 1) * SCRAPE_SECONDS}s`;
+  const promql_expr_test = [{ expr, eval_time, exp_samples: [] }];
+  const tests = [{ interval: `${SCRAPE_SECONDS}s`, input_series, promql_expr_test }];
+
+  using stack = new DisposableStack();
+  const directory = mkdtempSync(join(tmpdir(), "cairn-test-alerts-"));
+  stack.defer(() => rmSync(directory, { recursive: true }));
+  const write = (name, value) => {
+    writeFileSync(join(directory, name), JSON.stringify(value));
+    return join(directory, name);
+  };
+  const evaluate = async (rules) => {
+    const path = write("scrapes.json", { rule_files: [rules], tests });
+    const cmd = ["promtool", "test", "rules", path];
+    const { code, stdout, stderr } = await runProgram({ cmd, limitMs: WAIT_MS });
+    // promtool prints the samples that it did not expect.
+    const names = new Set(`${stdout}${stderr}`.match(/(?<=alertname=")\w+/g));
+    if (code !== 0 && names.size === 0) throw new Error(`${stdout}${stderr}`);
+    return [...names].sort();
+  };
+  const names = await evaluate(RULES);
+  expect(await evaluate(write("chart.json", find(chart, "PrometheusRule").spec))).toEqual(names);
+  return names;
 }
 
-async function awaitAlerts(cluster, expected, isExact = true) {
+async function alertsOf(scrapes) {
+  return (await allAlertsOf(scrapes)).filter((name) => !OF_THE_MACHINE.test(name));
+}
+
+const lastingAlerts = async (cluster) => alertsOf(held([await scrape(cluster)]));
+
+async function awaitAlerts(cluster, expected) {
   let names;
   const isDone = async () => {
-    names = await alertsOf(cluster);
-    const hasAll = expected.every((name) => names.includes(name));
-    return hasAll && (!isExact || names.length === expected.length);
+    names = await lastingAlerts(cluster);
+    return Bun.deepEquals(names, expected);
   };
   await cluster.wait(`the alerts ${expected}`, isDone).catch((error) => {
     throw new Error(`firing: ${names}\n${error.message}`);
   });
 }
 
-describe.skipIf(lacks("promtool"))("the alert rules, on real scrapes", () => {
+describe.skipIf(lacks("promtool", "helm"))("the alert rules, on real scrapes", () => {
   concurrentLongTest("are quiet for a single member", async () => {
     await using cluster = await start(1);
-    expect(await alertsOf(cluster)).toEqual([]);
+    expect(await lastingAlerts(cluster)).toEqual([]);
   });
 
-  concurrentLongTest("are quiet for five members, also during a rolling restart", async () => {
-    await using cluster = await start(5);
-    const scrapes = [await scrape(cluster)];
-    for (const _ of cluster.members) {
-      const leader = await cluster.waitForLeader();
-      await leader.terminate();
-      scrapes.push(await scrape(cluster));
-      cluster.restart(leader);
-      await cluster.waitHealthy();
-      scrapes.push(await scrape(cluster));
-    }
-    expect(await alertsOf(cluster, scrapes)).toEqual([]);
-  });
+  for (const size of [3, 5]) {
+    concurrentLongTest(`are quiet for ${size} members, also during a rolling restart`, async () => {
+      await using cluster = await start(size);
+      const scrapes = [await scrape(cluster)];
+      for (const _ of cluster.members) {
+        const leader = await cluster.waitForLeader();
+        await leader.terminate();
+        scrapes.push(await scrape(cluster));
+        cluster.restart(leader);
+        await cluster.waitHealthy();
+        scrapes.push(await scrape(cluster));
+      }
+      // Each step of the restart takes a minute.
+      const restart = scrapes.flatMap((each) => Array(SCRAPES_PER_MINUTE).fill(each));
+      expect(await alertsOf([...restart, ...held([await scrape(cluster)])])).toEqual([]);
+    });
+  }
 
   concurrentLongTest("page neither for a learner nor for a removed member", async () => {
     await using cluster = await start(3, { flags: ["--strict-reconfig-check=false"] });
-    expect(await alertsOf(cluster)).toEqual([]);
+    expect(await lastingAlerts(cluster)).toEqual([]);
     const learner = await cluster.make();
     const request = { peerURLs: [learner.advertisedPeerUrl], isLearner: true };
     await cluster.members[0].client.unary(method("Cluster", "MemberAdd"), request);
@@ -107,23 +134,43 @@ describe.skipIf(lacks("promtool"))("the alert rules, on real scrapes", () => {
     await cluster.removeMember(learner);
     await awaitAlerts(cluster, []);
   });
-
-  for (const [fault, role, expected] of [
-    ["killed", "follower", [PAGE, "CairnMemberDown"]],
-    ["isolated", "follower", [PAGE, "CairnNoLeader"]],
-    ["cannot-dial", "follower", [PAGE, "CairnMemberImpaired"]],
-    ["wrong-mtu", "follower", [PAGE, "CairnMemberImpaired"]],
-    ["wrong-mtu", "all", [PAGE, "CairnMemberImpaired"]],
-  ]) {
-    concurrentLongTest(`page for the fault ${fault}/${role}`, async () => {
-      await using cluster = await start(3, { proxied: true, electionMs: 2000 });
-      const leader = await cluster.waitForLeader();
-      await using _fault = await hold(cluster, fault, await membersIn(cluster, role));
-      const request = { key: "k", value: "v".repeat(4000) };
-      const put = () =>
-        leader.client.unary(method("KV", "Put"), request, { timeoutMilliseconds: 1000 });
-      const timer = setInterval(put, 1000);
-      await awaitAlerts(cluster, expected, false).finally(() => clearInterval(timer));
-    });
-  }
 });
+
+describe.skipIf(lacks("promtool", "helm", "linux", "root", "ip"))(
+  "the alerts and the doctor",
+  () => {
+    const selection = new RegExp(process.env.CAIRN_CELLS ?? SELECTION);
+    for (const cell of CELLS.filter((each) => selection.test(each))) {
+      const [fault, role] = partsOf(cell);
+      if (FAULTS[fault].isAvailable?.() === false) continue;
+      concurrentLongTest(`agree with the clients about ${cell}`, async () => {
+        await judge(fault, role, await observeCell(cell));
+      });
+    }
+  },
+);
+
+async function judge(fault, role, { victims, before, scrapes, puts, reports }) {
+  const alerts = await allAlertsOf([before, ...held(scrapes)]);
+  const seen = JSON.stringify({ victims, alerts, puts, reports });
+  const results = Object.values(puts);
+  const failures = results.map((each) => each.filter((result) => result !== "OK"));
+  // Of three members, one that serves no writes was the last spare one.
+  const lost = results.filter((each) => !each.includes("OK"));
+  if (lost.length > 0) expect(alerts, seen).toContain(PAGE);
+  if (failures.some((each, at) => each.length > HARMLESS_SHARE * results[at].length)) {
+    const ofFault = alerts.filter((name) => !OF_THE_MACHINE.test(name) || /disk/.test(fault));
+    expect(ofFault, seen).not.toEqual([]);
+  }
+
+  // Clients send no writes to a member that takes no connections.
+  const failsWrites = lost.flat().some((result) => !result.startsWith("No connection"));
+  // The disk check calls a disk broken that has only the member's own reserve left.
+  const isFlawless = failures.flat().length === 0 && fault !== "full-disk";
+  for (const { findings } of reports) {
+    const isBroken = findings.some(({ severity }) => severity === "fault");
+    if (failsWrites || lost.length > 1) expect(isBroken, seen).toBe(true);
+    if (isFlawless) expect(isBroken, seen).toBe(false);
+    if (lost.length > 0 && role !== "all") expect(findings[0].what, seen).toContain(victims[0]);
+  }
+}

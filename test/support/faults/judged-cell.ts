@@ -35,9 +35,14 @@ const RECOVERY_MS_MAX = 40_000;
 /** A leader goes on sending to a member that cannot respond, until 512 messages are unacknowledged. */
 const WRITES_AT_START = { "cannot-dial/follower": 600 };
 
-export async function judgeCell(plan: CellPlan): Promise<CellResult> {
+export function judgeCell(plan: CellPlan): Promise<CellResult> {
+  return runIsolated(import.meta.path, plan);
+}
+
+/** Runs a script with the plan as its argument, and returns the JSON that it prints. */
+export async function runIsolated(script: string, plan: object) {
   const child = Bun.spawn({
-    ...isolated([process.execPath, import.meta.path, JSON.stringify(plan)]),
+    ...isolated([process.execPath, script, JSON.stringify(plan)]),
     // Linux shares the CPU between sessions, so a busy cell does not starve the others.
     detached: true,
     stderr: "pipe",
@@ -50,10 +55,12 @@ export async function judgeCell(plan: CellPlan): Promise<CellResult> {
   return JSON.parse(output);
 }
 
-async function runCell(plan: CellPlan): Promise<CellResult> {
-  const [name, role] = partsOf(plan.cell);
-  const { needs, needsShortLog } = FAULTS[name];
-  await using stack = new AsyncDisposableStack();
+/** Starts the cluster that a cell needs. It ends with the stack, which a signal disposes of too. */
+export function startCell(
+  plan: Pick<CellPlan, "cell" | "kind" | "command">,
+  stack: AsyncDisposableStack,
+): Promise<ClusterProcesses> {
+  const { needs, needsShortLog } = FAULTS[partsOf(plan.cell)[0]];
   const starting = ClusterProcesses.start({
     command: plan.command,
     size: 3,
@@ -64,7 +71,13 @@ async function runCell(plan: CellPlan): Promise<CellResult> {
   const interrupt = () =>
     starting.then(() => stack.disposeAsync()).finally(() => process.exit(130));
   for (const signal of ["SIGINT", "SIGTERM"]) process.on(signal, interrupt);
-  const cluster = await starting;
+  return starting;
+}
+
+async function runCell(plan: CellPlan): Promise<CellResult> {
+  const [name, role] = partsOf(plan.cell);
+  await using stack = new AsyncDisposableStack();
+  const cluster = await startCell(plan, stack);
   stack.defer(() => {
     if (plan.logs === undefined) return;
     for (const { name, logPath } of cluster.members)
