@@ -275,6 +275,14 @@ describe("what the operator sees", () => {
     expect(logger.lines[1].fields).toEqual({ path: "/log", "free-bytes": 70, "in-use-bytes": 33 });
   });
 
+  test("the log says once that a full disk has room again", () => {
+    const { guard, volume, logger } = start(disk(0));
+    Object.assign(volume, disk(1));
+    guard.measure();
+    guard.measure();
+    expect(logger.messages().slice(1)).toEqual(["the disk has room for writes again"]);
+  });
+
   test("each shortage of inodes causes one warning", () => {
     const { guard, volume, logger } = start(disk(1));
     for (const freeInodes of [99, 98, 100, 97]) {

@@ -56,6 +56,7 @@ export class DiskGuard {
   #idleTimer: Timer | null = null;
   #busyTimer: Timer | null = null;
   #nextWarningMs = 0;
+  #hasWarned = false;
   #lacksInodes = false;
   #isRunning = false;
 
@@ -245,7 +246,12 @@ export class DiskGuard {
     }
     this.#lacksInodes = scarce !== undefined;
     const [volume] = this.#fullVolumes;
+    if (volume === undefined && this.#hasWarned && this.#own.roomBytes > 0) {
+      this.#hasWarned = false;
+      logger.info("the disk has room for writes again");
+    }
     if (volume === undefined || clock.monotonicMs() < this.#nextWarningMs) return;
+    this.#hasWarned = true;
     this.#nextWarningMs = clock.monotonicMs() + REPEAT_MS;
     const consequence =
       this.refuse() === null
