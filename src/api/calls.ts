@@ -43,6 +43,8 @@ export interface CallContext {
   readonly login?: Login | undefined;
   /** Method and route of a request to the HTTP API that may change something, such as "PUT /kv". */
   readonly httpWrite?: string | undefined;
+  /** Set if the response is encoded after the call has ended. Whoever measures the call adds `onTime`. */
+  readonly encoding?: { onTime?: (seconds: number) => void };
 }
 
 /**

@@ -2,10 +2,10 @@
  * Produces the body of a response while the client reads it. The text is rendered in steps on the
  * shared budget, and only one part of it exists at a time.
  */
-import { errContextCanceled } from "../../api/index.ts";
+import { type CallContext, errContextCanceled } from "../../api/index.ts";
 import { budget, type Steps } from "../../base/budget.ts";
 import { utf8 } from "../../base/bytes.ts";
-import type { Background } from "../../io/index.ts";
+import type { Background, Clock } from "../../io/index.ts";
 import { sizedResponse } from "./sized-response.ts";
 
 /**
@@ -46,6 +46,16 @@ export function stepRunner(background: Background, signal?: AbortSignal): StepRu
       }
       background.run(guarded(), () => {});
     });
+}
+
+/** Returns a runner whose time counts for the load of a call, because JSON can cost more than the call itself. */
+export function timedRunner(run: StepRunner, clock: Clock, { encoding }: CallContext): StepRunner {
+  return (steps) => {
+    const onTime = encoding?.onTime;
+    if (onTime === undefined) return run(steps);
+    const startMs = clock.monotonicMs();
+    return run(steps).finally(() => onTime((clock.monotonicMs() - startMs) / 1000));
+  };
 }
 
 /** Renders the next part of a text. */

@@ -42,6 +42,7 @@ export function callContext(
     clientApiVersion: versionLabel(headers.get("grpc-metadata-client-api-version") ?? "unknown"),
     peerName: "",
     viaGateway: true,
+    encoding: {},
     // cairn's client sends this parameter with every watch, because a browser cannot set its user agent.
     isCairnClient: parameterOf(info, "heartbeat") !== null,
     peerAddress: info.peerAddress,

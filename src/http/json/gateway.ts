@@ -30,7 +30,7 @@ import type { Background, Clock } from "../../io/index.ts";
 import type { RequestInfo } from "../fetch/fetch-handler.ts";
 import type { Part } from "../fetch/part.ts";
 import { ResponseMemory } from "../fetch/response-memory.ts";
-import { stepRunner } from "../fetch/streamed-response.ts";
+import { stepRunner, timedRunner } from "../fetch/streamed-response.ts";
 import { callContext, heartbeatMsOf, idempotencyKeyOf } from "./call-context.ts";
 import { type CallCounters, MethodCounter } from "./call-counters.ts";
 import { HeldBytes } from "./held-bytes.ts";
@@ -196,10 +196,11 @@ class GatewayMethod {
         call.watch(this.#options.clock, request.signal);
         return;
       }
-      const startedMs = this.#options.clock.monotonicMs();
+      const { background, clock } = this.#options;
+      const startedMs = clock.monotonicMs();
       const call = new JsonUnaryCall(context, {
         row: this.#row,
-        run: stepRunner(this.#options.background, request.signal),
+        run: timedRunner(stepRunner(background, request.signal), clock, context),
         memory: output.memory,
         chunks: output.chunks,
         counter: this.#counter,

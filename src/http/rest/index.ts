@@ -17,7 +17,7 @@ import type { RequestInfo } from "../fetch/fetch-handler.ts";
 import type { Part } from "../fetch/part.ts";
 import { ResponseMemory } from "../fetch/response-memory.ts";
 import { sizedResponse } from "../fetch/sized-response.ts";
-import { type StepRunner, stepRunner } from "../fetch/streamed-response.ts";
+import { type StepRunner, stepRunner, timedRunner } from "../fetch/streamed-response.ts";
 import { HeldBytes, readBody } from "../json/index.ts";
 import { topCaller } from "../pages/debug-top.ts";
 import { accessOperation } from "./access.ts";
@@ -183,7 +183,7 @@ class Rest {
     const httpWrite = method === "GET" ? undefined : `${method} ${route}`;
     try {
       const act = async (sender: CallContext): Promise<Response> => {
-        const context = { ...sender, idempotencyKey, attemptsFor, httpWrite };
+        const context = { ...sender, idempotencyKey, attemptsFor, httpWrite, encoding: {} };
         const body = hasBody ? await this.#bodyOf(request, context, held, run) : EMPTY_BYTES;
         if (hasBody && operation.body === undefined) checkUnusedBody(operation, body);
         const client = pacedClient(this.#options, context);
@@ -193,8 +193,9 @@ class Rest {
           const cleanup = pacedClient(this.#options, cleanupContext(context));
           return discardLease(cleanup, id, member.keysOfLease(id), ownKey);
         };
-        const parts = { ...call, body, client, encoded, caller, discardLease: discard } as never;
-        return operation.run(parts);
+        const parts = { ...call, body, client, encoded, caller, discardLease: discard };
+        parts.run = timedRunner(run, this.#options.clock, context);
+        return operation.run(parts as never);
       };
       const response = await this.#users.serve(request, info, act);
       // Nobody reads the body.

@@ -50,6 +50,17 @@ test("a call without keys is listed by its method, and the wait for a lock is no
   ]);
 });
 
+test("the time in which a response is encoded counts, although its call has ended", () => {
+  const { usage, clock } = setup();
+  const row = METHODS.find(({ name }) => name === "Range");
+  const context = { ...newTestCall().context, encoding: {} };
+  const request = { ...emptyMessage(shapeOf(row.requestType)), ...LIST };
+  clock.advance(100);
+  usage.count(row, (_, call) => call.succeed({}))(request, { context, succeed() {} });
+  context.encoding.onTime(3);
+  expect(usage.report().lists).toMatchObject([{ name: "/pods/*", calls: 1, seconds: 3 }]);
+});
+
 test("a range stream counts with its keys and bytes while it runs", () => {
   const { usage, call } = setup();
   const { served } = call("RangeStream", LIST);

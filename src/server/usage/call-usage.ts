@@ -123,6 +123,11 @@ export class CallUsage {
     this.#gapMean = Math.min(gapMax, (this.#gapMean + callsPerMs * LOOK_EVERY_MS) / 2);
     this.#gap = Math.max(1, Math.round(((++this.#looks * GOLDEN) % 1) * 2 * this.#gapMean));
     this.#left = this.#gap;
+    const { context } = call;
+    if (isTimed && context.encoding !== undefined) {
+      context.encoding.onTime = (seconds) =>
+        this.#add(context, subject, { calls: 0, keys: 0, bytes: 0, seconds }, stoodFor);
+    }
     return new ObservedCall(call, (response, error) => {
       const seconds = isTimed ? (clock.monotonicMs() - startMs) / 1000 : 0;
       const bytes = subject.bytes + (error === null ? responseBytes(response) : 0);
