@@ -123,7 +123,7 @@ test("watches bring an instance back only after its successor has stopped", () =
     const requests = { onMessage() {}, onEnd() {}, pause() {}, resume() {} };
     const retryWatch = async (count: number) => {
       for (let n = 0; n < count && old.isUp; n++) {
-        old.member!.api.watch.watch(requests, { context: CLIENT_CONTEXT, fail() {} });
+        old.member!.api.watch.watch(requests, { context: CLIENT_CONTEXT, fail() {}, onAbort() {} });
         await run.stage.sleep(1000);
       }
     };
