@@ -161,6 +161,8 @@ class Scene {
 }
 
 const smallDisk = (member, scene) => scene.mount(member.dataDirectory, "size=40m");
+/** Keeps a login within the dial timeout on a busy machine. */
+const CHEAP_LOGINS = ["--bcrypt-cost=4"];
 const SHORT_LOG = ["--snapshot-count=10", "--snapshot-catchup-entries=5"];
 const ONE_MORE_FAILURE = /one more failure/;
 /** The peers of an isolated member cannot tell that it runs. */
@@ -210,6 +212,7 @@ const FAULTS = {
     command: "cairn ctl member list",
   },
   "the link between the leader and a follower is cut, with authentication": {
+    flags: () => CHEAP_LOGINS,
     proxied: true,
     async inject(scene) {
       await scene.enableAuthentication();
@@ -221,6 +224,7 @@ const FAULTS = {
     command: "cairn ctl member list",
   },
   "a follower is isolated, with authentication": {
+    flags: () => CHEAP_LOGINS,
     proxied: true,
     async inject(scene) {
       await scene.enableAuthentication();
@@ -467,6 +471,7 @@ const FAULTS = {
 
 const HEALTHY = {
   "an idle cluster with authentication": {
+    flags: () => CHEAP_LOGINS,
     async prepare(scene) {
       await scene.enableAuthentication();
       await scene.operator.do("cairn ctl user add guest:secret");
