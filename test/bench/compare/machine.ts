@@ -22,9 +22,7 @@ export function aboutRun({ rounds, directory }: RunPlan): string {
     `Measured on ${new Date().toISOString().slice(0, 10)}: cairn at ${commit.trim()} beside etcd ${etcd}.`,
     `Machine: ${cpus().length} cores (${cpus()[0]!.model}), ${memory} GiB of memory,`,
     `${place} whose fdatasync takes ${sync["50"]} ms (p50) and ${sync["99"]} ms (p99).`,
-    rounds === 1
-      ? "Figures are from a single round."
-      : `Figures are medians of ${rounds} rounds, except where noted.`,
+    rounds === 1 ? "Figures are from a single round." : `Figures are medians of ${rounds} rounds.`,
   ].join("\n");
 }
 

@@ -23,7 +23,7 @@ const IS_ROOT = process.getuid?.() === 0;
 const HELP = `npm run bench:compare -- [options]
 
 Runs the same work on etcd and on cairn in turns and compares them. Needs the reference programs: CAIRN_REFERENCE_DIR,
-or npm run fetch-reference. The slow disk needs strace. A whole run takes about 45 minutes and 30 GB of disk space,
+or npm run fetch-reference. The slow disk needs strace. A whole run takes about an hour and 30 GB of disk space,
 and writes docs/benchmarks.md. A run with --quick or --only just prints its results. The scenario pods reads
 through RangeStream, or in pages if etcd is older than 3.7.
 

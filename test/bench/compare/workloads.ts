@@ -132,10 +132,9 @@ export const SCENARIOS: readonly Scenario[] = [
     members: 3,
     isCold: true,
     isMutualTls: true,
-    hasOneRound: true,
     measurements: [
       {
-        name: `a quiet control plane with mutual TLS, one round of ${MINUTES} minutes`,
+        name: `a quiet control plane with mutual TLS for ${MINUTES} minutes`,
         rows: [
           CPU,
           { key: "p50Ms", unit: "p50 in ms", digits: 1 },
