@@ -203,7 +203,10 @@ export class Cluster<OwnHost extends Host = Host> {
     for (const url of this.urls) await retry(() => this.#fetch(url, "/health", {}));
   }
 
-  /** Adds a learner, measures the time from its start until it lags by at most `lagRevisions`, and removes it. */
+  /**
+   * Adds a learner, measures the time from its start until it lags by at most `lagRevisions`, and removes it. Returns
+   * Infinity if the learner is still behind after five minutes.
+   */
   async measureCatchUpMs(lagRevisions = 0): Promise<number> {
     const at = this.urls.length;
     const { client, peer } = await this.#newUrls(at);
@@ -223,6 +226,9 @@ export class Cluster<OwnHost extends Host = Host> {
           throw new Error("the learner has not caught up");
       });
       return performance.now() - startMs;
+    } catch (failure) {
+      if (learner.exitStatus) throw failure;
+      return Infinity;
     } finally {
       learner.signal("SIGKILL");
       await learner.exited;
@@ -347,7 +353,9 @@ export class Cluster<OwnHost extends Host = Host> {
 
   async #fetch(url: string, path: string, options: RequestInit): Promise<Record<string, string>> {
     const tls = this.certificates === null ? {} : { tls: this.#clientTls() };
-    const answer = await fetch(url + path, { ...options, ...tls, timeout: false });
+    // etcd accepts connections while it starts, but does not respond until it has caught up.
+    const signal = AbortSignal.timeout(RETRY_LIMIT_MS);
+    const answer = await fetch(url + path, { ...options, ...tls, signal, timeout: false });
     const text = await answer.text();
     if (!answer.ok) throw new Error(`${path}: ${text}`);
     return JSON.parse(text);
