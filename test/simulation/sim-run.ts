@@ -308,9 +308,10 @@ class SimRun {
     const cluster = this.#cluster;
     const random = this.#world.random("restart all");
     for (const member of cluster.members) {
-      if (member.isRetired) continue;
+      // A retired machine may return as a new member, so its planned crashes are canceled too.
       Object.assign(member.crashNext, { sweep: false, snapshot: false });
       member.disk.crashAfter = Number.POSITIVE_INFINITY;
+      if (member.isRetired) continue;
       member.losePower(random.below(2 ** 31));
       cluster.restartLater(member, random.below(500));
     }

@@ -94,6 +94,10 @@ for (const focus of SLOW_FOCUSES) {
   });
 }
 
+longTest("a machine that is replaced after the faults does not crash in the final checks", () => {
+  expect(runSeed({ seed: 315, focus: "lagging" }).violations).toEqual([]);
+});
+
 test("an archive restores every state of its cluster, and replaced members acknowledge nothing", () => {
   let answered = 0;
   forEachSeed(runs(7), (seed) => {
