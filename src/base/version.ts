@@ -2,4 +2,4 @@
 export const ETCD_VERSION = "3.7.1";
 /** Version of the API that the members of a cluster agree on. */
 export const CLUSTER_VERSION = "3.7.0";
-export const CAIRN_VERSION = "0.8.0";
+export const CAIRN_VERSION = "0.9.0";
