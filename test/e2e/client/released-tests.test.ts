@@ -72,12 +72,12 @@ const RELEASES = [
     scenarios: "test/e2e/client/scenarios.ts",
     edits: TTL_EDITS,
   })),
-  {
-    commit: "26d8b79",
+  ...["26d8b79", "898b424"].map((commit) => ({
+    commit,
     entryPoints: ["index.ts"],
     scenarios: "test/e2e/client/scenarios.ts",
     edits: [...TTL_EDITS, ...IN_PROCESS.map((each) => importToday("compaction.test.ts", each))],
-  },
+  })),
 ];
 
 const root = mkdtempSync(join(tmpdir(), "cairn-released-tests-"));

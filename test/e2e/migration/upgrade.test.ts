@@ -8,8 +8,17 @@ import { hasLongTests } from "../../support/long-test.ts";
 import { hasRelease, releasedProgram } from "../../support/released-program.ts";
 import { RollingUpgrade } from "../../support/rolling-upgrade.ts";
 
-/** Releases 0.7.0 to 0.2.0, and a build before them whose members speak only protocol 2. */
-const RELEASES = ["26d8b79", "f75b1bf", "b3f5018", "ef3f055", "1a4241d", "3a1f89b", "7ca8c9d"];
+/** Releases 0.8.0 to 0.2.0, and a build before them whose members speak only protocol 2. */
+const RELEASES = [
+  "898b424",
+  "26d8b79",
+  "f75b1bf",
+  "b3f5018",
+  "ef3f055",
+  "1a4241d",
+  "3a1f89b",
+  "7ca8c9d",
+];
 const QUICK = ["--unsafe-no-fsync", "--bcrypt-cost=4"];
 
 for (const commit of RELEASES) {
