@@ -43,7 +43,10 @@ export interface StoreBackend {
 export interface StoreAttempt {
   /** Aborts when the result is no longer needed. */
   readonly signal: AbortSignal;
-  /** Reports how much of a body has been transferred so far, which gives the attempt more time. */
+  /**
+   * Reports how much of a body has been transferred so far, which gives the attempt more time. A file system instead
+   * reports each system call that has returned, with the bytes that the next one may have to transfer.
+   */
   noteProgress(bytes: number): void;
 }
 

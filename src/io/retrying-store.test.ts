@@ -148,3 +148,62 @@ test("a listing retries only the page that failed, and is sorted", async () => {
   expect(await settle(store.list(""))).toEqual([{ name: "a" }, { name: "b" }]);
   expect(tokens).toEqual(["", "2", "2"]);
 });
+
+/** A bucket whose listings take `listMs`, which loses the first of them and stops responding at `deadAtMs`. */
+function slowBucket({ listMs, lost = 0, deadAtMs = Infinity, read = async () => null }) {
+  const seen = { attempts: [], inFlightMax: 0 };
+  const isDead = () => fixture.clock.monotonicMs() >= deadAtMs;
+  const list = (_prefix, { signal }) =>
+    new Promise((resolve, reject) => {
+      const isLost = seen.attempts.push(signal) <= lost;
+      const inFlight = seen.attempts.filter(({ aborted }) => !aborted).length;
+      seen.inFlightMax = Math.max(seen.inFlightMax, inFlight);
+      const timer = fixture.clock.setTimer(listMs, () => isLost || isDead() || resolve([]));
+      signal.onabort = () => {
+        timer.cancel();
+        reject(new Error("aborted"));
+      };
+    });
+  const fixture = setUp({ list, read: () => (isDead() ? never() : read()) });
+  return Object.assign(fixture, { seen });
+}
+
+test.each([
+  [12_000, 0, 12_000],
+  [300_000, 0, 300_000],
+  [1, 1, 2001],
+  [1, 2, 6001],
+  [12_000, 1, 26_000],
+])("a listing of %d ms with %d lost attempts succeeds after %d ms", async (listMs, lost, endMs) => {
+  const denied = new ObjectStoreError("denied", { status: 403 });
+  for (const read of [undefined, () => Promise.reject(denied)]) {
+    const { store, settle, clock, seen } = slowBucket({ listMs, lost, read });
+    expect(await settle(store.list(""))).toEqual([]);
+    expect([clock.monotonicMs(), seen.inFlightMax, clock.pendingCount]).toEqual([endMs, 2, 0]);
+  }
+});
+
+test.each([0, 4000, 100_000])(
+  "a listing notices a store that dies after %d ms",
+  async (deadAtMs) => {
+    const { store, settle, clock } = slowBucket({ listMs: 200_000, deadAtMs });
+    expect((await settle(store.list(""))).message).toMatch(/no response within \d+ s$/);
+    expect(clock.monotonicMs()).toBeWithin(deadAtMs, deadAtMs + 10_001);
+  },
+);
+
+test("a listing that never ends fails after five minutes, and names delete markers", async () => {
+  const { store, settle, clock } = slowBucket({ listMs: 3_000_000 });
+  expect((await settle(store.list(""))).message).toMatch(/within 310 s.*delete markers/);
+  expect(clock.pendingCount).toBe(0);
+});
+
+test("a member's file system times out only once no system call returns", async () => {
+  const create = async (_name, _bytes, { noteProgress }) => {
+    for (let call = 0; call < 5; call++) await pause(clock, 9000).then(() => noteProgress(0));
+    return never();
+  };
+  const { store, settle, clock } = setUp({ isLocal: true, hasTimeout: true, create });
+  const error = await settle(store.create("a", BYTES));
+  expect([error.code, clock.monotonicMs()]).toEqual(["Timeout", 55_000]);
+});

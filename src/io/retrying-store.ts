@@ -2,6 +2,10 @@
  * Adds retries and timeouts to a store. Transient errors are retried with backoff. An attempt that
  * makes no progress is hedged: another one runs in parallel, and the first result wins.
  *
+ * A listing may be silent for minutes, because a versioned bucket must skip all delete markers before it returns a
+ * page. Its time limit therefore restarts whenever the store responds to a probe. On a file system, the limit of any
+ * request restarts whenever one of its system calls returns.
+ *
  * An abandoned attempt is aborted, but the store may still execute it, even after the call has
  * returned. A late `create` can bring back a removed object, and a late `remove` can remove a new one.
  */
@@ -32,6 +36,15 @@ const BYTES_PER_MS_MIN = 10;
 /** Longest time that the network may need to send what it has buffered. */
 const BUFFERED_MS_MAX = 60_000;
 const DENIED_STATUSES = [403, 409];
+/** Time for which probes can extend the limit of one page of a listing. */
+const LISTING_MS_MAX = 300_000;
+/** Every attempt of a listing makes the store scan again, so a further hedge replaces the previous one. */
+const LISTING_ATTEMPTS_MAX = 2;
+const PROBE_INTERVAL_MS = 2500;
+/** Name of the object that a probe reads. It does not exist. */
+const PROBE_NAME = "probe";
+
+type Send<Result> = (attempt: StoreAttempt) => Promise<Result>;
 
 /** What the requests to one store share. */
 interface Link {
@@ -84,11 +97,16 @@ export class RetryingStore implements ObjectStore {
   /** Each page is a request of its own, so an error does not restart a long listing. */
   async list(prefix: string): Promise<StoredObject[]> {
     const objects: StoredObject[] = [];
+    const probe: Send<unknown> = (attempt) => this.#backend.read(PROBE_NAME, attempt);
     let token = "";
     do {
       const current = token;
-      const page = await this.#request("list", prefix, 0, (attempt) =>
-        this.#backend.list(prefix, attempt, current),
+      const page = await this.#request(
+        "list",
+        prefix,
+        0,
+        (attempt) => this.#backend.list(prefix, attempt, current),
+        this.#link.isLocal ? undefined : probe,
       );
       if (Array.isArray(page)) return page;
       if (page.nextToken !== "" && page.nextToken === token) {
@@ -123,8 +141,10 @@ export class RetryingStore implements ObjectStore {
     name: string,
     bytes: number,
     send: (attempt: StoreAttempt) => Promise<Result>,
+    probe?: Send<unknown>,
   ): Promise<Result> {
-    return new RetriedRequest(this.#link, `${operation} ${this.url}/${name}`, bytes, send).run();
+    const label = `${operation} ${this.url}/${name}`;
+    return new RetriedRequest(this.#link, label, bytes, send, probe).run();
   }
 }
 
@@ -147,6 +167,8 @@ class RetriedRequest<Result> {
   readonly #link: Link;
   readonly #label: string;
   readonly #send: (attempt: StoreAttempt) => Promise<Result>;
+  /** Set for the listing of a bucket. */
+  readonly #probe: Send<unknown> | undefined;
   readonly #backoff: Backoff;
   readonly #startMs: number;
   readonly #outcome = Promise.withResolvers<Result>();
@@ -157,6 +179,10 @@ class RetriedRequest<Result> {
   #bytes: number;
   #retryMs = REQUEST_MS_MAX;
   #failedAfterMs: number | null = null;
+  /** Elapsed time at which the time limit last restarted. */
+  #restartedMs = 0;
+  #probes: AbortController | null = null;
+  #nextProbe: Timer | null = null;
   #hedges = 0;
   #isDone = false;
   #lastError: ObjectStoreError | null = null;
@@ -168,6 +194,7 @@ class RetriedRequest<Result> {
     label: string,
     bytes: number,
     send: (attempt: StoreAttempt) => Promise<Result>,
+    probe?: Send<unknown>,
   ) {
     this.#link = link;
     this.#label = label;
@@ -175,17 +202,24 @@ class RetriedRequest<Result> {
     this.#bytes = link.isLocal ? 0 : bytes;
     this.#bufferedMs = Math.min(bytes / BYTES_PER_MS_MIN, BUFFERED_MS_MAX);
     this.#send = send;
+    this.#probe = probe;
     this.#backoff = new Backoff(BACKOFF_MS_MIN, link.random);
     this.#startMs = link.clock.monotonicMs();
   }
 
   run(): Promise<Result> {
     this.#setDeadline();
+    if (this.#probe !== undefined) this.#scheduleProbe(this.#probe);
     void this.#attempt();
     return this.#outcome.promise;
   }
 
   async #attempt(): Promise<void> {
+    if (this.#probe !== undefined && this.#running.size === LISTING_ATTEMPTS_MAX) {
+      const hedge = [...this.#running].at(-1)!;
+      this.#running.delete(hedge);
+      hedge.abort();
+    }
     const abort = new AbortController();
     this.#running.add(abort);
     this.#scheduleHedge();
@@ -200,9 +234,23 @@ class RetriedRequest<Result> {
       this.#finish();
       this.#outcome.resolve(result);
     } catch (error) {
-      this.#running.delete(abort);
-      if (!this.#isDone) this.#onError(error);
+      if (this.#running.delete(abort) && !this.#isDone) this.#onError(error);
     }
+  }
+
+  #scheduleProbe(probe: Send<unknown>): void {
+    this.#nextProbe = this.#link.clock.setTimer(PROBE_INTERVAL_MS, async () => {
+      if (this.#elapsedMs() < LISTING_MS_MAX) this.#scheduleProbe(probe);
+      this.#probes ??= new AbortController();
+      const hasResponded = await probe({ signal: this.#probes.signal, noteProgress() {} }).then(
+        () => true,
+        // A policy may hide whether an object exists.
+        (error: unknown) => error instanceof ObjectStoreError && error.status === 403,
+      );
+      if (!hasResponded || this.#isDone) return;
+      this.#restartedMs = this.#elapsedMs();
+      this.#setDeadline();
+    });
   }
 
   #onError(error: unknown): void {
@@ -231,7 +279,8 @@ class RetriedRequest<Result> {
 
   #noteProgress(bytes: number): void {
     if (this.#isDone) return;
-    this.#bytes = Math.max(this.#bytes, bytes);
+    if (this.#link.isLocal) this.#restartedMs = this.#elapsedMs();
+    this.#bytes = this.#link.isLocal ? bytes : Math.max(this.#bytes, bytes);
     this.#setDeadline();
     this.#scheduleHedge();
   }
@@ -254,14 +303,19 @@ class RetriedRequest<Result> {
     this.#deadline = this.#link.clock.setTimer(leftMs, () => {
       const seconds = Math.round(this.#elapsedMs() / 1000);
       const earlier = this.#lastError === null ? "" : `; last error: ${this.#lastError.message}`;
-      const message = `${this.#label}: no response within ${seconds} s${earlier}`;
+      const hint =
+        this.#probe !== undefined && this.#restartedMs >= LISTING_MS_MAX
+          ? ", although the store responds to other requests; if the bucket has versioning, remove its delete markers"
+          : "";
+      const message = `${this.#label}: no response within ${seconds} s${hint}${earlier}`;
       this.#fail(new ObjectStoreError(message, { code: "Timeout", isTransient: true }));
     });
   }
 
   /** Returns the time limit, counted from the start of the request. */
   #deadlineMs(): number {
-    return this.#link.hasTimeout ? this.#retryMs + this.#bytes / BYTES_PER_MS_MIN : Infinity;
+    if (!this.#link.hasTimeout) return Infinity;
+    return this.#restartedMs + this.#retryMs + this.#bytes / BYTES_PER_MS_MIN;
   }
 
   #elapsedMs(): number {
@@ -277,6 +331,8 @@ class RetriedRequest<Result> {
     this.#isDone = true;
     this.#nextAttempt?.cancel();
     this.#deadline?.cancel();
+    this.#nextProbe?.cancel();
+    this.#probes?.abort();
     for (const abort of this.#running) abort.abort();
   }
 }

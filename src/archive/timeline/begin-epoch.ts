@@ -17,12 +17,15 @@ import {
   OWNERSHIP_LEASE_MS,
   type Position,
   readNextObject,
+  skipAhead,
   startOfTimeline,
 } from "./timeline-end.ts";
 import { unseenRevisions } from "./unseen-revisions.ts";
 
 /** Time limit of a contended takeover. An owner of release 0.2.0 does not yield. */
 const CONTENTION_MS_MAX = 120_000;
+/** Maximum time that one attempt counts toward that limit, because its listings may take minutes. */
+const ATTEMPT_MS_MAX = 10_000;
 /** A lease is waited out with this factor, because the clocks of two machines run at different rates. */
 export const LEASE_MARGIN = 1.1;
 
@@ -94,18 +97,21 @@ export async function beginEpoch<Obstacle extends string = never>(
 ): Promise<BegunEpoch | Obstacle> {
   const { store, clock } = archive;
   const { timeline } = known;
-  const untilMs = clock.monotonicMs() + CONTENTION_MS_MAX;
+  let untilMs = clock.monotonicMs() + CONTENTION_MS_MAX;
   const requests = new Set<string>();
   let obstacle = await claim.check(known);
   if (typeof obstacle === "string") return obstacle;
   for (let previous = known; clock.monotonicMs() < untilMs; ) {
+    const startMs = clock.monotonicMs();
     const begun = await tryTakeover(archive, instance, previous, claim);
     if (begun !== null) {
       // A leftover request concerns an epoch that is over, so it does no harm.
       void archive.cleanUp([...requests]);
       return begun;
     }
-    previous = await endOfTimeline(archive, timeline);
+    // The owner yields only briefly, and might have resumed by the end of a slow listing.
+    previous = (await skipAhead(archive, previous)) ?? (await endOfTimeline(archive, timeline));
+    untilMs += Math.max(0, clock.monotonicMs() - startMs - ATTEMPT_MS_MAX);
     obstacle = await claim.check(previous);
     if (typeof obstacle === "string") return obstacle;
     if (previous.takeover !== null) continue;

@@ -1,7 +1,13 @@
 /** Finds the end of an archived log, and creates the object after it. */
 import { paced } from "../../io/index.ts";
 import type { ArchiveFiles, ReadLogObject } from "../format/archive-files.ts";
-import { ArchiveProblem, isDamage, MissingKey, MissingObject } from "../format/archive-problem.ts";
+import {
+  ArchiveProblem,
+  isDamage,
+  MissingKey,
+  MissingObject,
+  unlessDamaged,
+} from "../format/archive-problem.ts";
 import { FormatVersion, ObjectKind, sealObject } from "../format/envelope.ts";
 import { encodeLogObject, type LogObject, WriterState } from "../format/log-object.ts";
 import type { Timeline } from "../format/manifests.ts";
@@ -46,6 +52,22 @@ export async function endOfTimeline(archive: ArchiveFiles, timeline: string): Pr
       if (!(error instanceof MissingObject) || attempt === READ_ATTEMPTS) throw error;
     }
   }
+}
+
+/**
+ * Follows the objects that the same instance has appended after a position, with a logarithmic number of reads and no
+ * listing. Returns null if there is none. The result may not be the end, because merged objects are removed.
+ */
+export async function skipAhead(archive: ArchiveFiles, from: Position): Promise<Position | null> {
+  let end = from;
+  let isGrowing = true;
+  for (let distance = 1; distance >= 1; distance *= isGrowing ? 2 : 1 / 2) {
+    const before = { ...end, number: end.number + distance - 1 };
+    const object = await unlessDamaged(readNextObject(archive, before));
+    if (object?.epoch === from.epoch) end = endAfter(from.timeline, object);
+    else isGrowing = false;
+  }
+  return end === from ? null : end;
 }
 
 /** Returns the name of the object that the members of a timeline wrote last. */

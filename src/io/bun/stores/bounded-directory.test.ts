@@ -2,6 +2,7 @@ import { afterEach, beforeEach, expect, spyOn, test } from "bun:test";
 import * as fs from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { platformFiles } from "../platform/own-platform.ts";
 import { shareOfThreads } from "../thread-pool.ts";
 import { BoundedDirectory } from "./bounded-directory.ts";
 import { DirectoryStore } from "./directory-store.ts";
@@ -52,4 +53,21 @@ test("the meaning of an address is chosen only once its file system is mounted",
   await expect(store.list("", attemptOf())).rejects.toThrow("mount the original file system");
   await new DirectoryStore(join(share, "my%20backup")).create("a", BYTES);
   expect(await store.list("", attemptOf())).toHaveLength(1);
+});
+
+test("every sync of a new directory is progress for its write and for all that wait", async () => {
+  const store = new BoundedDirectory(`file://${root}`);
+  const syncsSinceProgress = new Array(2 * shareOfThreads(1)).fill(0);
+  const seen = [];
+  using _sync = spyOn(platformFiles, "syncDirectoryAsync").mockImplementation(async (path) => {
+    if (path.endsWith("/log")) return;
+    for (const at of syncsSinceProgress.keys()) seen.push(syncsSinceProgress[at]++);
+  });
+  await store.read("a", attemptOf());
+  const write = (_, at) => {
+    const noteProgress = () => syncsSinceProgress.fill(0, at, at + 1);
+    return store.create(`a/b/log/${at}`, BYTES, Object.assign(attemptOf(), { noteProgress }));
+  };
+  await Promise.all(syncsSinceProgress.map(write));
+  expect(seen).toEqual(new Array(3 * syncsSinceProgress.length).fill(0));
 });

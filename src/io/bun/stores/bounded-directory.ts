@@ -11,6 +11,8 @@ import { directoryOfUrl, findDirectory, undecodedDirectoryOf } from "./directory
 import { MountWatch, mountPointOf } from "./mount-watch.ts";
 
 const turns = new Turns(shareOfThreads(1 / 2));
+/** The calls that wait for a turn. They do not time out while those before them make progress. */
+const queued = new Set<StoreAttempt>();
 
 export class BoundedDirectory implements StoreBackend {
   readonly url: string;
@@ -30,31 +32,45 @@ export class BoundedDirectory implements StoreBackend {
   }
 
   create(name: string, bytes: Uint8Array, attempt: StoreAttempt): Promise<boolean> {
-    return this.#call(attempt, (store) => store.create(name, bytes, attempt));
+    return this.#call(attempt, (store, shared) => store.create(name, bytes, shared));
   }
 
   read(name: string, attempt: StoreAttempt): Promise<Uint8Array | null> {
-    return this.#call(attempt, (store) => store.read(name, attempt));
+    return this.#call(attempt, (store, shared) => store.read(name, shared));
   }
 
   list(prefix: string, attempt: StoreAttempt): Promise<StoredObject[]> {
-    return this.#call(attempt, (store) => store.list(prefix, attempt));
+    return this.#call(attempt, (store, shared) => store.list(prefix, shared));
   }
 
   remove(name: string, attempt: StoreAttempt): Promise<void> {
-    return this.#call(attempt, (store) => store.remove(name, attempt));
+    return this.#call(attempt, (store, shared) => store.remove(name, shared));
   }
 
-  #call<T>({ signal }: StoreAttempt, call: (store: DirectoryStore) => Promise<T>): Promise<T> {
-    return inTurn(signal, async () => call(this.#store ?? (await this.#open())));
+  #call<T>(
+    attempt: StoreAttempt,
+    call: (store: DirectoryStore, shared: StoreAttempt) => Promise<T>,
+  ): Promise<T> {
+    const shared: StoreAttempt = {
+      signal: attempt.signal,
+      noteProgress(bytes) {
+        attempt.noteProgress(bytes);
+        for (const each of queued) each.noteProgress(0);
+      },
+    };
+    queued.add(attempt);
+    return inTurn(attempt.signal, async () => {
+      queued.delete(attempt);
+      return call(this.#store ?? (await this.#open(shared)), shared);
+    }).finally(() => queued.delete(attempt));
   }
 
-  async #open(): Promise<DirectoryStore> {
+  async #open(attempt: StoreAttempt): Promise<DirectoryStore> {
     let directory: string;
     try {
       directory = await findDirectory(this.#address);
       // The undecoded directory may be on a file system that is not mounted yet.
-      await new MountWatch(directory, this.#expectedMountPoint).check();
+      await new MountWatch(directory, this.#expectedMountPoint).check(attempt);
     } catch (error) {
       throw storeErrorOf(`open ${this.url}`, error);
     }

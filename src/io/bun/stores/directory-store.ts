@@ -9,6 +9,7 @@ import {
 } from "../../object-store.ts";
 import { directoriesBetween } from "../bun-disk.ts";
 import { platformFiles, syncFile } from "../platform/own-platform.ts";
+import { type Progress, step } from "./file-progress.ts";
 import { MountWatch } from "./mount-watch.ts";
 
 /** Names of unfinished files, which a listing leaves out. */
@@ -16,7 +17,7 @@ const UNFINISHED = /\.unfinished-[0-9a-f-]+$/;
 /** Errors that a network mount or a busy process recovers from. */
 const TRANSIENT_CODES = ["EAGAIN", "EBUSY", "EINTR", "EMFILE", "ENFILE", "ESTALE", "ETIMEDOUT"];
 const CREATE_ATTEMPTS_MAX = 100;
-/** Progress that each file of a listing counts for, so that a long listing does not time out. */
+/** Transfer that each file of a listing counts for, because a large directory is read in a single call. */
 const LISTED_FILE_BYTES = 4096;
 
 export class DirectoryStore implements ObjectStore {
@@ -26,6 +27,8 @@ export class DirectoryStore implements ObjectStore {
   readonly #mount: MountWatch;
   /** Settles when the directories that earlier writes created are durable. */
   #lastMkdir: Promise<unknown> = Promise.resolve();
+  /** The writes that are creating a directory, or waiting for another write to do so. */
+  readonly #awaitingMkdir = new Set<StoreAttempt | undefined>();
 
   /** `expectedMountPoint` is where the file system of the directory was mounted earlier, if that is known. */
   constructor(directory: string, expectedMountPoint?: string) {
@@ -39,19 +42,18 @@ export class DirectoryStore implements ObjectStore {
     const path = join(this.#directory, name);
     const unfinished = `${path}.unfinished-${crypto.randomUUID()}`;
     return this.#call("write", name, attempt, async () => {
-      const file = await this.#createFile(unfinished);
+      const file = await this.#createFile(unfinished, attempt);
       attempt?.noteProgress(bytes.length);
       try {
-        await file
-          .writeFile(bytes)
-          .then(() => syncFile(file.fd))
-          .finally(() => file.close());
-        await link(unfinished, path);
+        await step(file.writeFile(bytes), attempt, bytes.length)
+          .then(() => step(syncFile(file.fd), attempt))
+          .finally(() => step(file.close(), attempt));
+        await step(link(unfinished, path), attempt);
       } catch (error) {
         if (codeOf(error) === "EEXIST") return false;
         throw error;
       } finally {
-        await unlink(unfinished);
+        await step(unlink(unfinished), attempt);
       }
       // The directory is gone if somebody has already removed the object.
       await platformFiles.syncDirectoryAsync(dirname(path)).catch(nullIfGone);
@@ -60,10 +62,10 @@ export class DirectoryStore implements ObjectStore {
   }
 
   /** Until the file exists, its directory is empty, and a concurrent `remove` may delete it again. */
-  async #createFile(path: string): Promise<FileHandle> {
+  async #createFile(path: string, request?: StoreAttempt): Promise<FileHandle> {
     for (let attempt = 1; ; attempt++) {
       try {
-        await this.#makeDirectory(dirname(path));
+        await this.#makeDirectory(dirname(path), request);
         return await open(path, "wx", 0o600);
       } catch (error) {
         if (codeOf(error) !== "ENOENT" || attempt === CREATE_ATTEMPTS_MAX) throw error;
@@ -72,18 +74,24 @@ export class DirectoryStore implements ObjectStore {
   }
 
   /** Runs one call at a time, so that no write relies on a directory that another is still syncing. */
-  #makeDirectory(path: string): Promise<void> {
-    const made = this.#lastMkdir.then(() => makeDirectoryDurably(resolve(path)));
+  #makeDirectory(path: string, attempt?: StoreAttempt): Promise<void> {
+    const waiting = this.#awaitingMkdir.add(attempt);
+    const noteProgress = (): void => {
+      for (const each of waiting) each?.noteProgress(0);
+    };
+    const made = this.#lastMkdir
+      .then(() => makeDirectoryDurably(resolve(path), { noteProgress }))
+      .finally(() => waiting.delete(attempt));
     this.#lastMkdir = made.catch(() => {});
     return made;
   }
 
   read(name: string, attempt?: StoreAttempt): Promise<Uint8Array | null> {
     return this.#call("read", name, attempt, async () => {
-      await using file = await open(join(this.#directory, name)).catch(nullIfGone);
+      await using file = await step(open(join(this.#directory, name)), attempt).catch(nullIfGone);
       if (file === null) return null;
       attempt?.noteProgress((await file.stat()).size);
-      return await file.readFile();
+      return await step(file.readFile(), attempt);
     });
   }
 
@@ -104,6 +112,7 @@ export class DirectoryStore implements ObjectStore {
   ): Promise<void> {
     const path = join(this.#directory, folder);
     const entries = await readdir(path, { withFileTypes: true }).catch(nullIfGone);
+    attempt?.noteProgress(found.length * LISTED_FILE_BYTES);
     for (const entry of entries ?? []) {
       const name = `${folder}${entry.name}`;
       if (entry.isDirectory()) {
@@ -121,16 +130,16 @@ export class DirectoryStore implements ObjectStore {
 
   remove(name: string, attempt?: StoreAttempt): Promise<void> {
     return this.#call("remove", name, attempt, async () => {
-      await unlink(join(this.#directory, name)).catch(nullIfGone);
-      await this.#removeEmptyParents(name);
+      await step(unlink(join(this.#directory, name)), attempt).catch(nullIfGone);
+      await this.#removeEmptyParents(name, attempt);
     });
   }
 
   /** Stops at the first directory that is not empty or cannot be removed, and below the root. */
-  async #removeEmptyParents(name: string): Promise<void> {
+  async #removeEmptyParents(name: string, attempt?: StoreAttempt): Promise<void> {
     for (let end = name.lastIndexOf("/"); end > 0; end = name.lastIndexOf("/", end - 1)) {
       try {
-        await rmdir(join(this.#directory, name.slice(0, end)));
+        await step(rmdir(join(this.#directory, name.slice(0, end))), attempt);
       } catch {
         return;
       }
@@ -145,10 +154,10 @@ export class DirectoryStore implements ObjectStore {
   ): Promise<Result> {
     try {
       // Nothing may be written to a bare mount point, and nothing that was read there may count.
-      await this.#mount.check();
+      await this.#mount.check(attempt);
       attempt?.signal.throwIfAborted();
-      const result = await run();
-      await this.#mount.check();
+      const result = await step(run(), attempt);
+      await this.#mount.check(attempt);
       return result;
     } catch (error) {
       throw storeErrorOf(`${what} ${this.url}/${name}`, error);
@@ -162,11 +171,11 @@ export function storeErrorOf(operation: string, error: unknown): ObjectStoreErro
   return new ObjectStoreError(message, { code, isTransient: TRANSIENT_CODES.includes(code) });
 }
 
-async function makeDirectoryDurably(path: string): Promise<void> {
-  const highest = await mkdir(path, { recursive: true, mode: 0o700 });
+async function makeDirectoryDurably(path: string, progress: Progress): Promise<void> {
+  const highest = await step(mkdir(path, { recursive: true, mode: 0o700 }), progress);
   if (highest === undefined) return;
   for (const each of directoriesBetween(highest, path)) {
-    await platformFiles.syncDirectoryAsync(dirname(each));
+    await step(platformFiles.syncDirectoryAsync(dirname(each)), progress);
   }
 }
 

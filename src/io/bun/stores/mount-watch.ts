@@ -6,6 +6,7 @@ import type { BigIntStats } from "node:fs";
 import { readdir, readFile, realpath, stat } from "node:fs/promises";
 import { dirname, resolve } from "node:path";
 import { nullIfNotFound } from "./directory-url.ts";
+import { type Progress, step } from "./file-progress.ts";
 
 type Identity = Pick<BigIntStats, "dev" | "ino">;
 
@@ -26,19 +27,19 @@ export class MountWatch {
   }
 
   /** Throws an error with the code ESTALE while the file system is gone. */
-  async check(): Promise<void> {
+  async check(progress?: Progress): Promise<void> {
     const expected = this.#expected;
     if (expected !== "") {
-      const point = await mountPointOf(this.#paths[0]!);
+      const point = await mountPointOf(this.#paths[0]!, progress);
       if (point !== expected && !isAddedMount(point, expected)) await this.#failIfEmpty();
       this.#expected = "";
     }
     const known = this.#known;
-    const own = await identityOf(this.#paths[0]!);
+    const own = await step(identityOf(this.#paths[0]!), progress);
     if (known === null ? own === null : isSame(own, known[0]!)) return;
     const found = [own];
     // One at a time, so that a hung file system holds only one thread.
-    for (const path of this.#paths.slice(1)) found.push(await identityOf(path));
+    for (const path of this.#paths.slice(1)) found.push(await step(identityOf(path), progress));
     // Somebody may remove the directory and create it again, but that changes neither its device nor its ancestors.
     const hasMoved = found.some((identity, at) => {
       if (known === null || identity === null) return false;
@@ -49,7 +50,8 @@ export class MountWatch {
     if (hasMoved) await this.#failIfEmpty();
     if (found[0] === null) return;
     this.#isMountPoint =
-      (await mountPointOf(this.#paths[0]!)) === (await realpath(this.#paths[0]!).catch(() => null));
+      (await mountPointOf(this.#paths[0]!, progress)) ===
+      (await step(realpath(this.#paths[0]!), progress).catch(() => null));
     this.#known = found;
   }
 
@@ -77,7 +79,7 @@ export function isAddedMount(point: string, expected: string): boolean {
 }
 
 /** Returns the innermost mount point that contains a path, or "" on systems other than Linux. */
-export async function mountPointOf(path: string): Promise<string> {
+export async function mountPointOf(path: string, progress?: Progress): Promise<string> {
   const table = await readFile("/proc/self/mountinfo", "utf8").catch(() => "");
   // The table writes white space and backslashes as octal escapes.
   const unescaped = (text: string): string =>
@@ -86,7 +88,7 @@ export async function mountPointOf(path: string): Promise<string> {
     );
   const points = new Set(table.split("\n").map((line) => unescaped(line.split(" ")[4] ?? "")));
   for (const each of withAncestors(path)) {
-    const real = await realpath(each).catch(nullIfNotFound);
+    const real = await step(realpath(each), progress).catch(nullIfNotFound);
     if (real !== null) return withAncestors(real).find((point) => points.has(point)) ?? "";
   }
   return "";
