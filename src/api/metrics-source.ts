@@ -213,6 +213,8 @@ export type ArchiveAccess =
   | "missing-key-source"
   | "unreadable"
   | "unwritable"
+  | "ignores-conditions"
+  | "not-atomic"
   | "timeout";
 
 /** Whether the restored data differed, the member lacked the memory or disk space for a test, or the restore failed. */

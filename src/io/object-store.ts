@@ -14,6 +14,8 @@ export interface ObjectStore {
   list(prefix: string): Promise<StoredObject[]>;
   /** Removes an object. Succeeds if there is none. */
   remove(name: string): Promise<void>;
+  /** Returns the cause and the remedy if the latest write has revealed a store whose conditions are not atomic. */
+  knownDefect?(): string | null;
 }
 
 export interface StoredObject {
@@ -27,7 +29,7 @@ export interface StoredObject {
  * A store that makes one attempt per call and has no timeout. RetryingStore turns it into an
  * ObjectStore. Every ObjectStore is also a StoreBackend whose listings have a single page.
  */
-export interface StoreBackend {
+export interface StoreBackend extends Pick<ObjectStore, "knownDefect"> {
   readonly url: string;
   /** Set for a file system, whose calls cannot be aborted and do not get lost. */
   readonly isLocal?: boolean;

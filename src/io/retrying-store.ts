@@ -125,6 +125,10 @@ export class RetryingStore implements ObjectStore {
     return this.#request("remove", name, 0, (attempt) => this.#backend.remove(name, attempt));
   }
 
+  knownDefect(): string | null {
+    return this.#backend.knownDefect?.() ?? null;
+  }
+
   #hasContent(name: string, bytes: Uint8Array): Promise<boolean> {
     return this.#request("read", name, 0, async (attempt) => {
       const stored = await this.#backend.read(name, attempt);

@@ -9,6 +9,7 @@ import {
   type StoredObject,
 } from "../../io/index.ts";
 import { ArchiveProblem, MissingObject, UnsuitableStore } from "./archive-problem.ts";
+import { ConditionalWrites } from "./conditional-writes.ts";
 import {
   checkObjects,
   ObjectKind,
@@ -29,6 +30,7 @@ import {
 import {
   ARCHIVE,
   baseName,
+  CLOCK_PROBES,
   type Folder,
   isKnownObject,
   type Listing,
@@ -40,6 +42,8 @@ import {
 } from "./names.ts";
 
 const ID_BYTES = 12;
+/** Names on which simultaneous writes are tested. */
+const RACES = 2;
 /** Time after which a caller no longer waits for the removal of leftovers. */
 const CLEAN_UP_MS_MAX = 500;
 
@@ -51,8 +55,15 @@ export class ArchiveFiles {
   readonly store: ObjectStore;
   readonly tools: ObjectTools;
   readonly clock: Clock;
+  readonly conditions: ConditionalWrites;
 
-  constructor(store: ObjectStore, tools: ObjectTools, clock: Clock) {
+  constructor(
+    store: ObjectStore,
+    tools: ObjectTools,
+    clock: Clock,
+    conditions: ConditionalWrites = new ConditionalWrites(store),
+  ) {
+    this.conditions = conditions;
     this.clock = clock;
     this.store = store;
     this.tools = tools;
@@ -61,12 +72,13 @@ export class ArchiveFiles {
   /** Returns the same archive with a clock that takes the time of day from another source. */
   withWallClock(wallMs: () => number): ArchiveFiles {
     const { store, tools, clock } = this;
-    return new ArchiveFiles(store, tools, {
+    const replaced: Clock = {
       monotonicMs: () => clock.monotonicMs(),
       wallMs,
       setTimer: (delayMs, fire) => clock.setTimer(delayMs, fire),
       soon: (fire) => clock.soon(fire),
-    });
+    };
+    return new ArchiveFiles(store, tools, replaced, this.conditions);
   }
 
   /**
@@ -75,15 +87,45 @@ export class ArchiveFiles {
    * copied to such a store, so this is tried each time.
    */
   async prepare(): Promise<void> {
-    await this.isPrepared();
+    const isNew = !(await this.isPrepared());
+    // This runs beside the other writes, so that it adds no time. If it fails, the next user of its result repeats it.
+    const race = isNew ? Promise.allSettled([this.testAtomicity()]) : null;
+    const { conditions } = this;
+    conditions.areIgnored = await this.#isOverwritten();
+    await race;
+    if (!conditions.areIgnored) return;
+    // The store must be tested again once it honors conditions.
+    conditions.areAtomic = null;
+    throw new UnsuitableStore(conditions.defect()!);
+  }
+
+  async #isOverwritten(): Promise<boolean> {
     for (let round = 0; round < 2; round++) {
       // The content is unique, because a retried create takes an identical object for its own.
       const content = encodeCbor([this.tools.random.uint32()]);
-      if (!(await this.create(ARCHIVE, ObjectKind.archive, content))) return;
+      if (!(await this.create(ARCHIVE, ObjectKind.archive, content))) return false;
     }
-    throw new UnsuitableStore(
-      `${this.store.url} ignores conditional writes (If-None-Match), so it cannot be used for an archive`,
-    );
+    return true;
+  }
+
+  /** Tests conditional writes with simultaneous requests, unless that was done, and updates `conditions`. */
+  async testAtomicity(): Promise<void> {
+    const { conditions } = this;
+    // The kernel serializes the links that one machine makes in a directory, so the test could not fail there.
+    if (conditions.areAtomic !== null || this.store.url.startsWith("file:")) return;
+    const races = Array.from({ length: RACES }, () => {
+      // Every release removes leftovers with such a name.
+      const name = `${CLOCK_PROBES}${this.randomId()}`;
+      return conditions.hasOneWinner(name).finally(() => this.cleanUp([name]));
+    });
+    conditions.areAtomic = (await Promise.all(races)).every(Boolean);
+  }
+
+  /** Throws UnsuitableStore unless a new archive in this store may be the only copy of its data. */
+  async requireAtomicity(): Promise<void> {
+    await this.testAtomicity();
+    const defect = this.conditions.defect();
+    if (defect !== null) throw new UnsuitableStore(defect);
   }
 
   /** Whether the object that names the format is there. Throws NewerFormat. */

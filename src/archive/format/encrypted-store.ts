@@ -94,6 +94,10 @@ export class EncryptedStore implements ObjectStore {
     return this.#store.remove(name);
   }
 
+  knownDefect(): string | null {
+    return this.#store.knownDefect?.() ?? null;
+  }
+
   async #decrypt(name: string, bytes: Uint8Array): Promise<Uint8Array> {
     const { key, body } = await this.#open(name, bytes);
     this.#hasDecrypted = true;

@@ -6,7 +6,7 @@ import type { ArchiveAccess } from "../../api/index.ts";
 import type { Logger } from "../../io/index.ts";
 import { readCurrent } from "../catalog/current-timeline.ts";
 import type { ArchiveFiles } from "../format/archive-files.ts";
-import { isArchiveError, MissingKey } from "../format/archive-problem.ts";
+import { isArchiveError, MissingKey, UnsuitableStore } from "../format/archive-problem.ts";
 import type { EncryptedStore } from "../format/encrypted-store.ts";
 
 /** Minimum interval between checks, because any client can request one. */
@@ -32,7 +32,8 @@ export class AccessCheck {
   /** Updates the result, unless it is good and younger than `ageMsMax`. */
   async refresh(ageMsMax: number): Promise<void> {
     const ageMs = this.#archive.clock.monotonicMs() - this.#checkedMs;
-    if (ageMs < Math.max(INTERVAL_MS, this.result === "ok" ? ageMsMax : 0)) return;
+    const lasting = this.#archive.conditions.defect() === null ? "ok" : "not-atomic";
+    if (ageMs < Math.max(INTERVAL_MS, this.result === lasting ? ageMsMax : 0)) return;
     this.#running ??= new Promise((resolve, reject) => {
       const { clock } = this.#archive;
       const timer = clock.setTimer(TIMEOUT_MS, () => {
@@ -60,10 +61,12 @@ export class AccessCheck {
       await readCurrent(archive);
       failure = "unwritable";
       await archive.prepare();
-      return hasKeySource ? "ok" : "missing-key-source";
+      if (!hasKeySource) return "missing-key-source";
+      return archive.conditions.defect() === null ? "ok" : "not-atomic";
     } catch (error) {
       if (!isArchiveError(error)) throw error;
       this.#logger.warn("this member cannot use the archive", { error: error.message });
+      if (error instanceof UnsuitableStore) return "ignores-conditions";
       return error instanceof MissingKey ? "missing-key" : failure;
     }
   }

@@ -20,6 +20,7 @@ import { Prover } from "./prover.ts";
 import { respondToStandby, STANDBY_CHECK_MS } from "./standby.ts";
 import { CHECK_MS, FIRST_MS, POLL_MS, StepSchedule } from "./step-schedule.ts";
 import { describeLoss, isAuditedSince, isStopDone } from "./stop-progress.ts";
+import { isSuspended, StoreCheck } from "./store-check.ts";
 import { NoLeader, TimelineWriter } from "./timeline-writer.ts";
 
 export class Archiver {
@@ -29,6 +30,7 @@ export class Archiver {
   readonly #ownership: Ownership;
   readonly #maintenance: Maintenance;
   readonly #prover: Prover;
+  readonly #storeCheck: StoreCheck;
   readonly #state = new ArchiverState();
   readonly #parts: ArchiverParts;
   readonly #schedule: StepSchedule;
@@ -49,6 +51,7 @@ export class Archiver {
     this.#schedule = new StepSchedule(options, this.#state);
     this.#marks = new MarkSampler(source, clock);
     this.#prover = new Prover(options, (reason) => this.#maintenance.noteCorruption(reason));
+    this.#storeCheck = new StoreCheck(options);
     this.#ownership = new Ownership({
       ...options,
       // A single member must keep renewing its lease while it cannot begin the timeline after a gap.
@@ -275,7 +278,8 @@ export class Archiver {
     }
     const intervalMs = ownership.isYielding() ? POLL_MS : CHECK_MS;
     if (clock.monotonicMs() - ownership.checkedMs() >= intervalMs) ownership.check();
-    this.#maintenance.poll();
+    if (this.#state.stop === null) this.#storeCheck.poll();
+    if (!isSuspended(this.#options)) this.#maintenance.poll();
     this.#checkStandby();
   }
 

@@ -5,6 +5,7 @@ import type { ArchiverParts, Stop } from "./archiver-parts.ts";
 import { isHeld } from "./fence.ts";
 import { CHECK_MS } from "./step-schedule.ts";
 import { isAuditedSince } from "./stop-progress.ts";
+import { isSuspended } from "./store-check.ts";
 
 /** Entries after which a member that does not lead checks how far the archive is. */
 const ENTRIES_PER_CHECK = 10_000;
@@ -29,15 +30,14 @@ export class LogSteps {
 
   async lead(): Promise<void> {
     const { options, state, marks, writer, ownership, maintenance } = this.#parts;
-    const { source, archive, onProgress } = options;
+    const { source, onProgress } = options;
     if (state.isSealed) return;
     // The object after the old position may be merged and removed by now, so its name may be free.
     if (state.hasFollowed) writer.position = null;
     state.hasFollowed = false;
     // The last member of a cluster that has shrunk takes the timeline over, as a single one does at its start.
     if (source.isAlone() && !writer.isOwner) writer.position = null;
-    if (!this.#isPrepared) await archive.prepare();
-    this.#isPrepared = true;
+    await this.#prepare();
     if (writer.position === null) await this.#acquire();
     const target = Math.min(source.committed(), this.#lastIndexToWrite());
     // The mark of a restore's entry needs the revision that applying it produces.
@@ -53,6 +53,13 @@ export class LogSteps {
       onProgress();
     }
     if (state.stop !== null) await this.#seal(state.stop);
+  }
+
+  /** Throws UnsuitableStore for as long as the store ignores conditions. */
+  async #prepare(): Promise<void> {
+    const { options } = this.#parts;
+    if (!this.#isPrepared || isSuspended(options)) await options.archive.prepare();
+    this.#isPrepared = true;
   }
 
   /** At a stop, the log ends with the stop's entry, unless a base was taken after it and waits for more. */
@@ -104,6 +111,8 @@ export class LogSteps {
       if (state.hasFollowed) writer.position = null;
       state.hasFollowed = false;
       if (writer.position === null) await writer.locate(true);
+      // The leader may have stopped archiving because the store ignores conditions.
+      if ((writer.position?.last.index ?? stop.index) < stop.index) await archive.prepare();
       while (
         !state.isOver &&
         (await writer.write({

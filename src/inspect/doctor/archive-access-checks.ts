@@ -7,6 +7,9 @@ const SEE_LOG = `For the cause, search that member's log for "cannot use the arc
 const COPY_KEYS =
   "Give all members the same keys in the same order, and keep every key that any of them has. " +
   "A member reads its key file again without a restart, unless it was started without one.";
+const CHANGE_STORE =
+  "Some stores, such as Ceph, support conditional writes only without versioning. " +
+  "Move the archive to a bucket that has never had versioning, or to another store.";
 
 const FAILURES: Readonly<Record<string, readonly [what: string, remedy: string]>> = {
   "missing-key": ["cannot decrypt the archive", COPY_KEYS],
@@ -32,7 +35,7 @@ function archivingMembers(facts: ClusterFacts) {
 
 export function accessFindings(facts: ClusterFacts): Finding[] {
   const members = archivingMembers(facts);
-  const exists = members.some(({ archive }) => archive.access === "ok");
+  const exists = members.some(({ archive }) => ["ok", "not-atomic"].includes(archive.access));
   return members.flatMap((member): Finding[] => {
     const { access } = member.archive;
     if (access === "missing-key-source") {
@@ -40,6 +43,18 @@ export function accessFindings(facts: ClusterFacts): Finding[] {
       const remedy =
         'Restore its key file. For the cause, search its log for "failed to reload the archive encryption keys".';
       return [{ severity: "risk", what, remedy }];
+    }
+    if (access === "not-atomic") {
+      const what =
+        `${nameOf(member)} has found that conditional writes to the archive are not atomic, ` +
+        "so a takeover or a failover can overwrite archived writes.";
+      return [{ severity: "risk", what, remedy: CHANGE_STORE }];
+    }
+    if (access === "ignores-conditions") {
+      const what =
+        `${nameOf(member)} has found that the archive's store ignores conditional writes. ` +
+        "Backups to it stop, and a member that depends on the archive cannot restart.";
+      return [{ severity: "fault", what, remedy: CHANGE_STORE }];
     }
     if (!Object.hasOwn(FAILURES, access)) return [];
     if (access === "empty" && (!exists || member.report.archive?.isApart)) return [];

@@ -169,7 +169,8 @@ export function attachArchiver(options: AttachOptions): AttachedArchiver {
     timer.cancel();
   };
   const begin = async (): Promise<void> => {
-    if (feed.isAlone() && !archiver.isReady()) await awaitArchive();
+    const isFutile = archive.conditions.areIgnored && !needsTakeover;
+    if (feed.isAlone() && !archiver.isReady() && !isFutile) await awaitArchive();
     hasServed = true;
   };
   const stop = async (

@@ -118,7 +118,10 @@ async function compare(start: Start, facts: ArchiveFacts): Promise<Comparison | 
   const { isForkPending } = readMarkers(options.dataDirectory, options.disk);
   // An embedded member has no operator who would promote a second timeline.
   const mayFork = options.embedding === undefined || isForkPending || facts.isForced;
-  const end = await awaitArchive(start, findOwnEnd(archive, isForkPending ? null : own, mayFork));
+  const end = await awaitArchive(
+    start,
+    findOwnEnd(start, facts, isForkPending ? null : own, mayFork),
+  );
   if (end === "unrelated") return { kind: end };
   if (own === null || end === null) return null;
   if (end.takeover?.isPromotion === true) {
@@ -148,18 +151,33 @@ async function indexAtTakeover(archive: ArchiveFiles, end: Position): Promise<nu
 
 /** Returns null if the archive does not have the member's timeline, and the member may begin one. */
 async function findOwnEnd(
-  archive: ArchiveFiles,
+  start: Start,
+  facts: ArchiveFacts,
   own: Epoch | null,
   mayFork: boolean,
 ): Promise<Position | "unrelated" | null> {
-  await archive.prepare();
+  const { archive } = start;
+  await prepareFor(start, facts.epoch);
   const isKnown = own !== null && isSameTimeline(own, await timelineOf(archive, own.timeline));
   const end = isKnown ? await findEnd(archive, own.timeline) : null;
   if (end === null) await checkKeys(archive);
   for (const timeline of isKnown || mayFork ? [] : await archive.timelines()) {
     if (await hasDatabase(archive, timeline)) return "unrelated";
   }
+  const isNewPrimary = facts.isSynced && end === null && (await archive.timelines()).length === 0;
+  if (isNewPrimary) await archive.requireAtomicity();
   return end;
+}
+
+/** If the store of a member's backup has begun to ignore conditions, the member starts, and only archives nothing. */
+async function prepareFor({ archive, needsArchive }: Start, own: Epoch | null): Promise<void> {
+  try {
+    await archive.prepare();
+  } catch (error) {
+    if (!(error instanceof UnsuitableStore) || needsArchive || own === null) throw error;
+    const begun = await timelineOf(archive, own.timeline);
+    if (begun === null || !isSameTimeline(own, begun)) throw error;
+  }
 }
 
 export function idleSince({ state, wallMs }: Position, nowMs: number): number {

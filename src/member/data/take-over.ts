@@ -145,6 +145,7 @@ export class Takeover {
       }
       case "found": {
         const { clusterId } = facts.founding!;
+        if (isSynced || options.isInMemory === true) await archive.requireAtomicity();
         const begun = await beginCluster(archive, instance, clusterId, replaySettingsOf(options));
         // Another instance may have been faster.
         if (begun === null) return addFact({ archive, options, needsArchive }, facts, "current");
@@ -155,6 +156,8 @@ export class Takeover {
         return { instance, epoch, needsArchive, started };
       }
       case "restore": {
+        // A member with a backup has come this far, but cannot take over in such a store.
+        if (archive.conditions.areIgnored) await archive.prepare();
         if (facts.hasLog) logger.warn(plan.reason);
         let known = facts;
         const restored = await restoreMember(archive, options, instance, plan.timeline, {

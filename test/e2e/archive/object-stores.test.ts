@@ -1,6 +1,8 @@
 // The contract that the archive relies on, checked against every kind of store.
 
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
+import { ArchiveFiles } from "../../../src/archive/index.ts";
+import { TEST_TOOLS } from "../../../src/archive/testing/archived-log.ts";
 import { SystemClock } from "../../../src/io/index.ts";
 import { FaultStore } from "../../../src/io/testing/fault-store.ts";
 import { cairnCommand } from "../../support/cairn-command.ts";
@@ -18,7 +20,13 @@ import {
 import { startAzurite } from "./azurite.ts";
 import { GcsStandIn } from "./gcs-stand-in.ts";
 import { openStore } from "./open-store.ts";
-import { BUCKET, createLockedBucket, startS3 } from "./s3-server.ts";
+import {
+  BUCKET,
+  createLockedBucket,
+  createVersionedBucket,
+  startS3,
+  useRunningS3,
+} from "./s3-server.ts";
 
 const ONE_BYTE = new Uint8Array([1]);
 
@@ -61,10 +69,20 @@ function testContract(open) {
     const store = open("race");
     const contents = [0, 1, 2, 3].map((writer) => new Uint8Array(100_000).fill(writer));
     for (let round = 0; round < 10; round++) {
-      const created = await Promise.all(contents.map((bytes) => store.create(`${round}`, bytes)));
+      const name = `${round % 5}`;
+      const created = await Promise.all(contents.map((bytes) => store.create(name, bytes)));
       expect(created.filter(Boolean)).toHaveLength(1);
-      expect(await store.read(`${round}`)).toEqual(contents[created.indexOf(true)]);
+      expect(await store.read(name)).toEqual(contents[created.indexOf(true)]);
+      // In a versioned bucket, the second half of the rounds races for names with a delete marker.
+      await store.remove(name);
     }
+  });
+
+  test.concurrent("passes the checks for a new archive", async () => {
+    const files = new ArchiveFiles(open("checks"), TEST_TOOLS, new SystemClock());
+    await files.prepare();
+    await files.requireAtomicity();
+    expect(files.conditions.defect()).toBeNull();
   });
 
   test.concurrent("lists the time at which an object was created", async () => {
@@ -148,6 +166,14 @@ function testArchive(archive, environmentOf) {
       await run("archive", "verify", archive);
     },
   );
+}
+
+function testVersionedBucket(server) {
+  describe("with versioning", () => {
+    beforeAll(() => createVersionedBucket(server(), "versioned"));
+    testContract((prefix) => openStore(`s3://versioned/${prefix}`, server().environment));
+    testArchive("s3://versioned/member", () => server().environment);
+  });
 }
 
 /** Tests a bucket that rejects the removal and the replacement of objects. */
@@ -254,6 +280,8 @@ describeLong("real servers", () => {
         });
       });
 
+      testVersionedBucket(server);
+
       if (program !== "minio") return;
       describe("with versioning and Object Lock", () => {
         beforeAll(() => createLockedBucket(server(), "locked"));
@@ -263,3 +291,10 @@ describeLong("real servers", () => {
     });
   }
 });
+
+// A store that takes too long to set up for every run, such as Ceph.
+if (process.env.CAIRN_S3_ENDPOINT) {
+  describe("a running server", () => {
+    testVersionedBucket(testBucket("s3", () => useRunningS3(process.env.CAIRN_S3_ENDPOINT)));
+  });
+}

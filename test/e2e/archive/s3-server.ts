@@ -53,35 +53,55 @@ export async function startS3(program: S3Program, attemptsLeft = 4): Promise<S3S
     if (hasExited && attemptsLeft > 1) return startS3(program, attemptsLeft - 1);
     throw new Error(`${program} does not answer`);
   }
-  const environment = {
+  return { endpoint, environment: environmentOf(endpoint, directory), stop };
+}
+
+function environmentOf(endpoint, directory) {
+  return {
     HOME: directory,
     AWS_ACCESS_KEY_ID: USER,
     AWS_SECRET_ACCESS_KEY: PASSWORD,
     AWS_REGION: "us-east-1",
     AWS_ENDPOINT_URL: endpoint,
   };
-  return { endpoint, environment, stop };
+}
+
+async function put({ endpoint, environment }, path, text = "", more = {}) {
+  const body = Buffer.from(text);
+  const headers = {
+    "content-md5": new Bun.CryptoHasher("md5").update(body).digest("base64"),
+    ...more,
+  };
+  const request = { method: "PUT", url: `${endpoint}/${path}`, headers, body };
+  const { AWS_ACCESS_KEY_ID: accessKeyId, AWS_SECRET_ACCESS_KEY: secretAccessKey } = environment;
+  const signed = signAwsRequest(request, { accessKeyId, secretAccessKey }, "us-east-1", new Date());
+  const response = await fetch(request.url, signed);
+  if (!response.ok) throw new Error(await response.text());
+}
+
+/** Creates the bucket of the tests on a server that was started by hand, and that knows their user. */
+export async function useRunningS3(endpoint: string): Promise<S3Server> {
+  const server = {
+    endpoint,
+    environment: environmentOf(endpoint, "/nonexistent"),
+    async stop() {},
+  };
+  await put(server, BUCKET);
+  return server;
+}
+
+export async function createVersionedBucket(server: S3Server, bucket: string): Promise<void> {
+  await put(server, bucket);
+  const enabled = "<VersioningConfiguration><Status>Enabled</Status></VersioningConfiguration>";
+  await put(server, `${bucket}?versioning=`, enabled);
 }
 
 /** Creates a bucket with versioning, in which no version can be deleted for a day. */
-export async function createLockedBucket({ endpoint }: S3Server, bucket: string): Promise<void> {
-  const put = async (query: string, text: string, more = {}): Promise<void> => {
-    const body = Buffer.from(text);
-    const headers = {
-      "content-md5": new Bun.CryptoHasher("md5").update(body).digest("base64"),
-      ...more,
-    };
-    const request = { method: "PUT", url: `${endpoint}/${bucket}${query}`, headers, body };
-    const keys = { accessKeyId: USER, secretAccessKey: PASSWORD };
-    const response = await fetch(
-      request.url,
-      signAwsRequest(request, keys, "us-east-1", new Date()),
-    );
-    if (!response.ok) throw new Error(await response.text());
-  };
-  await put("", "", { "x-amz-bucket-object-lock-enabled": "true" });
+export async function createLockedBucket(server: S3Server, bucket: string): Promise<void> {
+  await put(server, bucket, "", { "x-amz-bucket-object-lock-enabled": "true" });
   await put(
-    "?object-lock=",
+    server,
+    `${bucket}?object-lock=`,
     "<ObjectLockConfiguration><ObjectLockEnabled>Enabled</ObjectLockEnabled><Rule><DefaultRetention>" +
       "<Mode>COMPLIANCE</Mode><Days>1</Days></DefaultRetention></Rule></ObjectLockConfiguration>",
   );
@@ -123,5 +143,7 @@ async function weed(directory: string, port: number): Promise<string[]> {
   return [
     ...["weed", "server", "-dir=data", "-ip=127.0.0.1", "-ip.bind=127.0.0.1", ...ports],
     ...["-filer", "-s3", `-s3.port=${port}`, "-s3.config=s3.json", "-master.volumeSizeLimitMB=64"],
+    // Each bucket takes several volumes.
+    "-volume.max=32",
   ];
 }

@@ -58,6 +58,8 @@ export interface BucketProtocol<Credentials> {
   /** Returns null if the text is truncated, or comes from something other than the store. */
   parseListing(text: string): Listing | null;
   parseRejection(response: HttpResponse, method: string): Rejection;
+  /** Derives `ObjectStore.knownDefect` from the response to a successful write. */
+  defectOf?(headers: Headers): string | null;
 }
 
 export class BucketStore<Credentials> implements StoreBackend {
@@ -69,6 +71,7 @@ export class BucketStore<Credentials> implements StoreBackend {
   #accepted: Credentials | undefined;
   /** Corrects the time in signatures, and nothing else. */
   #clockOffsetMs = 0;
+  #defect: string | null = null;
 
   constructor({ url, prefix }: BucketAddress, protocol: BucketProtocol<Credentials>) {
     this.url = url;
@@ -86,7 +89,13 @@ export class BucketStore<Credentials> implements StoreBackend {
       ...this.#protocol.createRequest(this.#prefix + name, await md5Of(body)),
       body,
     };
-    return (await this.#send(`write ${this.url}/${name}`, request, attempt, "isTaken")) !== null;
+    const response = await this.#send(`write ${this.url}/${name}`, request, attempt, "isTaken");
+    if (response !== null) this.#defect = this.#protocol.defectOf?.(response.headers) ?? null;
+    return response !== null;
+  }
+
+  knownDefect(): string | null {
+    return this.#defect;
   }
 
   async read(name: string, attempt: StoreAttempt): Promise<Uint8Array | null> {

@@ -61,8 +61,21 @@ export function openS3Store(
     listUrl: (prefix, token) =>
       `/?${encodeQuery({ "list-type": "2", prefix, "continuation-token": token })}`,
     parseListing,
+    defectOf,
     parseRejection: (response, method) => parseS3Rejection(response, method, settings.region),
   });
+}
+
+/**
+ * In a versioned bucket, Ceph either ignores the condition of a write, or lets overlapping writes both succeed
+ * (ceph#72118), which a test may miss. Proxies replace its Server header, but keep its request IDs.
+ */
+function defectOf(headers: Headers): string | null {
+  const isCeph =
+    /^tx[0-9a-f]+-[0-9a-f]+-/.test(headers.get("x-amz-request-id") ?? "") ||
+    /^Ceph\b/.test(headers.get("server") ?? "");
+  if (!isCeph || (headers.get("x-amz-version-id") ?? "null") === "null") return null;
+  return "The cause is versioning on a bucket of Ceph. Use a bucket that has never had versioning";
 }
 
 function parseListing(xml: string): Listing | null {
