@@ -72,11 +72,17 @@ const RELEASES = [
     scenarios: "test/e2e/client/scenarios.ts",
     edits: TTL_EDITS,
   })),
-  ...["26d8b79", "898b424"].map((commit) => ({
+  ...[
+    ["26d8b79", "compaction"],
+    ["898b424", "compaction", "close", "transaction"],
+  ].map(([commit, ...tests]) => ({
     commit,
     entryPoints: ["index.ts"],
     scenarios: "test/e2e/client/scenarios.ts",
-    edits: [...TTL_EDITS, ...IN_PROCESS.map((each) => importToday("compaction.test.ts", each))],
+    edits: [
+      ...TTL_EDITS,
+      ...tests.flatMap((name) => IN_PROCESS.map((each) => importToday(`${name}.test.ts`, each))),
+    ],
   })),
 ];
 
