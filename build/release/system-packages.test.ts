@@ -67,7 +67,7 @@ test.skipIf(Bun.which("rpmbuild") === null)(
 
 function runAfterInstall(root, args) {
   const script = readFileSync(join(import.meta.dir, "packages/after-install.sh"), "utf8");
-  const standIns = "getent() { :; }\ncommand() { false; }\n";
+  const standIns = "getent() { :; }\nchown() { :; }\njournalctl() { :; }\ncommand() { false; }\n";
   const confined = standIns + script.replace(/\/(etc|var|run)\//g, `${root}$&`);
   expect(Bun.spawnSync(["sh", "-c", confined, "sh", ...args]).exitCode).toBe(0);
 }

@@ -62,9 +62,7 @@ function layOut(release: string, root: string): void {
   place("deploy/systemd/etcd.logrotate", "etc/logrotate.d/etcd");
   place("deploy/systemd/etcd.service", "usr/lib/systemd/system/etcd.service");
   const unit = join(root, "usr/lib/systemd/system/etcd.service");
-  // Debian's settings pass flags in this variable.
-  const command = "/usr/bin/etcd $DAEMON_ARGS";
-  writeFileSync(unit, readFileSync(unit, "utf8").replace("/usr/local/bin/etcd", command));
+  writeFileSync(unit, readFileSync(unit, "utf8").replace("/usr/local/bin/etcd", "/usr/bin/etcd"));
   for (const name of ["docs", "deploy", "LICENSE", "THIRD-PARTY-NOTICES.txt"]) {
     place(name, join("usr/share/doc/cairn-kv", name));
   }
@@ -99,6 +97,7 @@ function writeDeb({ version, cpu, outDirectory }: PackageOptions, root: string, 
     preinst: "before-install.sh",
     postinst: "after-install.sh",
     prerm: "before-remove.sh",
+    postrm: "after-remove.sh",
   })) {
     copyFileSync(join(own, source), join(control, script));
     chmodSync(join(control, script), 0o755);
@@ -111,7 +110,7 @@ function writeRpm(
   root: string,
   run: Run,
 ): void {
-  const script = (name: string) => readFileSync(join(own, name), "utf8");
+  const script = (name: string) => readFileSync(join(own, name), "utf8").replaceAll("%", "%%");
   const spec = join(work, "cairn-kv.spec");
   writeFileSync(
     spec,
@@ -134,6 +133,8 @@ cp -a ${root}/. %{buildroot}
 ${script("after-install.sh")}
 %preun
 ${script("before-remove.sh")}
+%postun
+${script("after-remove.sh")}
 %files
 %config(noreplace) ${CONF}
 %config(noreplace) /etc/logrotate.d/etcd

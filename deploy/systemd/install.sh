@@ -175,6 +175,23 @@ certificates() {
   for file in server.crt server.key peer.crt peer.key; do echo "$file=${file%.*}-$name.${file#*.}"; done
 }
 
+# Prints the files of a former etcd whose settings or data this script would replace or ignore.
+former_etcd_files() {
+  local unit=$root/etc/systemd/system/etcd.service file
+  if [ -s "$unit" ]; then
+    ! grep -qE '^Description=cairn|MIMALLOC_PURGE_DELAY' "$unit" || return 0
+    echo "$unit"
+  elif grep -qs '^Description=cairn' "$root/usr/lib/systemd/system/etcd.service"; then
+    return
+  fi
+  grep -lsE '^[^#;]*(ETCD_|DAEMON_ARGS)' "$root"/etc/{default/etcd,sysconfig/etcd,etcd/etcd.conf.rpmsave}
+  grep -lsE '^[^#;]*(ETCD_(DATA_DIR|CONFIG_FILE|LISTEN_CLIENT_URLS)|DAEMON_ARGS|ExecStart)=' "$unit".d/*.conf
+  for file in "$root"/var/lib/etcd/{,*/}member/wal/*.wal; do
+    # cairn's own segments, as in a restored snapshot, begin with this magic number.
+    [ ! -e "$file" ] || [ "$(head -c 4 "$file" | tr -d '\0')" = CWB1 ] || echo "${file%/wal/*}"
+  done | uniq
+}
+
 data=$(setting ETCD_DATA_DIR) data=${data:-/var/lib/etcd}
 wal=$(setting ETCD_WAL_DIR)
 if [ -e "$root/usr/bin/etcd" ] && [ ! -e "$root/usr/bin/cairn" ]; then
@@ -183,6 +200,9 @@ if [ -e "$root/usr/bin/etcd" ] && [ ! -e "$root/usr/bin/cairn" ]; then
     fail "the distribution's etcd is installed, so nothing was changed. To keep its data, follow docs/guides/migrating-from-etcd.md. Otherwise, $advice"
   say "warning: the distribution's etcd is also installed; $advice. The removal stops the member, so then run: systemctl enable --now etcd"
 fi
+former=$(former_etcd_files || true)
+[ -z "$former" ] ||
+  fail "this machine has the settings or data of a former etcd, so nothing was changed. To keep them, follow docs/guides/migrating-from-etcd.md. Otherwise, move these away: ${former//$'\n'/ }"
 is_new=yes is_rejoin=no old_data=()
 if [ "$join" = yes ]; then
   [ -z "$members" ] || fail "--join does not take a member list; it reads the members from the output of 'cairn ctl member replace'"

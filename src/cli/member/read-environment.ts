@@ -58,7 +58,7 @@ export function configFileOf(environment: Environment): string {
   return environment.ETCD_CONFIG_FILE ?? "";
 }
 
-function flagNameOf(variable: string): string {
+export function flagNameOf(variable: string): string {
   return variable.slice(PREFIX.length).toLowerCase().replaceAll("_", "-");
 }
 

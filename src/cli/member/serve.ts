@@ -2,6 +2,7 @@
  * `cairn server`, or the program started as etcd: reads the command line, the environment or a
  * file, and starts the member.
  */
+import { existsSync } from "node:fs";
 import { enableVerify } from "../../base/assert.ts";
 import { EMBEDDING_VARIABLE } from "../../base/embedding.ts";
 import { fileErrorText } from "../../base/file-error-text.ts";
@@ -34,6 +35,11 @@ export async function runServer(args: readonly string[]): Promise<number> {
   const settings = await readSettings(args, shared === null ? [] : [shared.forwardLog]);
   if (typeof settings === "number") return settings;
   if (shared !== null) return shared.run(settings.config, settings.log);
+  const migration = process.env.CAIRN_PENDING_MIGRATION;
+  if (migration !== undefined && existsSync(migration)) {
+    const { runMigratedMember } = await import("./pending-migration.ts");
+    return runMigratedMember(migration, settings.config, settings.givenValues, settings.log);
+  }
   // Loaded late, so that errors, version and help appear immediately.
   return (await import("./run-member.ts")).runMember(settings.config, settings.log);
 }
@@ -41,6 +47,8 @@ export async function runServer(args: readonly string[]): Promise<number> {
 export interface MemberSettings {
   readonly config: Config;
   readonly log: RootLogger;
+  /** The settings as they were given, by flag name. */
+  readonly givenValues: ReadonlyMap<string, string>;
 }
 
 /** Returns the checked settings, or the exit code if the process is already done. */
@@ -57,13 +65,14 @@ export async function readSettings(
   if (wantsVersion(line.given)) return printVersion();
   const given = await settingsOf(line, process.env);
   if (given instanceof ConfigProblem) return refuse(given, line.given.notices, args);
+  const givenValues = new Map(given.values).set("config-file", given.configFile);
   const made = makeConfig(given, defaultHost);
   if (made instanceof ConfigProblem) return refuse(made, given.notices, args);
   if (VERIFY_WORDS.has(process.env.ETCD_VERIFY ?? "")) enableVerify(true);
   const log = openLog(made.config, moreOutputs);
   if (log instanceof ConfigProblem) return refuse(log, given.notices, args);
   sayStart(log, given, made, args);
-  return { config: made.config, log };
+  return { config: made.config, log, givenValues };
 }
 
 function wantsVersion(given: GivenFlags): boolean {

@@ -74,7 +74,10 @@ export function bootstrap(
   }
 }
 
-export function hasSegments({ disk, walDirectory }: BootstrapOptions): boolean {
+export function hasSegments({
+  disk,
+  walDirectory,
+}: Pick<BootstrapOptions, "disk" | "walDirectory">): boolean {
   return disk.exists(walDirectory) && disk.list(walDirectory).some((name) => name.endsWith(".wal"));
 }
 

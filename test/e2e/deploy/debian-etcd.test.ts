@@ -1,87 +1,14 @@
 // Installs cairn beside and over Debian's etcd with the real apt and dpkg, in a temporary overlay of this machine.
 // No service manager runs there, so the unit's commands are run by a shell. test/soak/engines uses systemd itself.
 
-import { afterAll, beforeAll, describe, expect, test } from "bun:test";
-import { cpSync, existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
-import { writeSystemPackages } from "../../../build/release/system-packages.ts";
-import { buildIfOutdated, cairnBinary } from "../../support/cairn-command.ts";
-import { WAIT_MS } from "../../support/limits.ts";
-import { hasLongTests } from "../../support/long-test.ts";
-import { repositoryDirectory } from "../../support/reference.ts";
-import { lacks } from "../../support/requirements.ts";
-
-const downloads = join(repositoryDirectory, ".reference", "checkers");
-const packages = existsSync(downloads) ? [...new Bun.Glob("etcd-*.deb").scanSync(downloads)] : [];
-const isSkipped = !hasLongTests || packages.length < 2 || lacks("linux", "root", "apt-get");
-
-const work = mkdtempSync(join(tmpdir(), "cairn-debian-"));
-afterAll(() => rmSync(work, { recursive: true, force: true }));
-
-const ENTER = `set -e
-mount -t tmpfs none layer
-mkdir layer/upper layer/work layer/merged
-mount -t overlay none -o lowerdir=/,upperdir=layer/upper,workdir=layer/work layer/merged
-mkdir layer/merged/cairn-test
-mount --bind files layer/merged/cairn-test
-mount -t proc none layer/merged/proc
-mount -t tmpfs none layer/merged/run
-mount --rbind /dev layer/merged/dev
-ip link set lo up
-exec chroot layer/merged bash -c "$1"`;
-
-const PRELUDE = `set -eu -o pipefail
-exec 2>&1
-trap 'echo "failed in line $LINENO: $BASH_COMMAND"' ERR
-cd /cairn-test
-export DEBIAN_FRONTEND=noninteractive PATH=/usr/sbin:/usr/bin:/sbin:/bin
-printf '#!/bin/sh\\nexit 101\\n' >/usr/sbin/policy-rc.d
-chmod +x /usr/sbin/policy-rc.d
-rm -rf /var/lib/etcd /etc/etcd /etc/apt/sources.list* /var/lib/apt/lists/* /etc/apt/apt.conf.d/*
-: >/var/lib/dpkg/triggers/File
-apt() { apt-get -y -qq -o APT::Sandbox::User=root -o Dpkg::Use-Pty=0 "$@"; }
-fails() { if "$@"; then return 1; fi; }
-status() { dpkg-query --show --showformat='\${db:Status-Status}' "$1"; }
-store() { mkdir -p "$1/member"; echo kept >"$1/member/db"; }
-has_store() { grep -q kept "$1/member/db"; }
-setting() { (. /etc/etcd/etcd.conf; echo "\${!1:-}"); }
-`;
-
-/** Runs commands as root on a copy of this machine, which is then discarded. Returns their output. */
-function onMachine(commands: string): string {
-  const namespaces = ["--mount", "--net", "--pid", "--fork", "--kill-child"];
-  const run = Bun.spawnSync(
-    ["unshare", ...namespaces, "bash", "-c", ENTER, "-", PRELUDE + commands],
-    { cwd: work, timeout: WAIT_MS },
-  );
-  const output = `${run.stdout}${run.stderr}`;
-  expect(run.exitCode, output).toBe(0);
-  return output;
-}
+import { describe, expect, test } from "bun:test";
+import guide from "../../../docs/guides/migrating-from-etcd.md" with { type: "text" };
+import { disposableMachine, INSTALLER, lacksMachine } from "./disposable-machine.ts";
 
 const INSTALL_ETCD = "dpkg --install etcd-*.deb; store /var/lib/etcd/default";
-const INSTALLER = "release/deploy/systemd/install.sh --root / --insecure --name m1 m1=127.0.0.1";
 
-describe.skipIf(isSkipped)("on a machine with Debian's etcd", () => {
-  beforeAll(() => {
-    const files = join(work, "files");
-    const release = join(files, "release");
-    mkdirSync(join(work, "layer"));
-    mkdirSync(join(release, "docs"), { recursive: true });
-    cpSync(join(repositoryDirectory, "deploy"), join(release, "deploy"), { recursive: true });
-    for (const name of ["etcd", "LICENSE", "THIRD-PARTY-NOTICES.txt"]) {
-      writeFileSync(join(release, name), "cairn", { mode: 0o755 });
-    }
-    for (const name of packages) cpSync(join(downloads, name), join(files, name));
-    buildIfOutdated();
-    cpSync(cairnBinary(), join(files, "cairn"));
-    for (const version of ["1", "2"]) {
-      const cpu = process.arch;
-      const options = { release, version, cpu, time: 1, outDirectory: files };
-      writeSystemPackages({ ...options, work: mkdtempSync(join(work, "pack-")) });
-    }
-  });
+describe.skipIf(lacksMachine)("on a machine with Debian's etcd", () => {
+  const { onMachine } = disposableMachine("cairn");
 
   test("apt, dpkg and install.sh refuse, and leave etcd as it is", () => {
     const output = onMachine(`${INSTALL_ETCD}
@@ -108,6 +35,7 @@ describe.skipIf(isSkipped)("on a machine with Debian's etcd", () => {
       apt install --reinstall ./etcd-client_*.deb
       apt purge etcd-server etcd-client
       has_store /var/lib/etcd/default
+      grep quota-backend-bytes /etc/default/etcd
       id etcd
       ls /etc/systemd/system/multi-user.target.wants/etcd.service
       dpkg --verify cairn-kv | fails grep -v 'etcd.conf\\|/usr/share'
@@ -122,20 +50,24 @@ describe.skipIf(isSkipped)("on a machine with Debian's etcd", () => {
       has_store /var/lib/etcd/default`);
   });
 
-  test.each([
-    ["its settings", "echo ETCD_DATA_DIR=/srv/etcd >>/etc/default/etcd", "/srv/etcd"],
-    [
-      "a drop-in",
-      `mkdir /etc/systemd/system/etcd.service.d
-      echo Environment=ETCD_DATA_DIR=/srv/etcd >/etc/systemd/system/etcd.service.d/own.conf`,
-      "",
-    ],
-  ])("a data directory that etcd has from %s stays in effect", (_source, prepare, expected) => {
+  test("the guide's commands keep the packaged unit if it was edited", () => {
+    const commands = /^if dpkg --verify.*$/m.exec(guide)[0];
     onMachine(`${INSTALL_ETCD}
-      ${prepare}
-      dpkg --remove etcd-server
+      ${commands}
+      fails ls /etc/systemd/system/etcd.service
+      echo '# edited' >>/lib/systemd/system/etcd.service
+      ${commands}
+      grep edited /etc/systemd/system/etcd.service`);
+  });
+
+  test("only an upgrade restarts a running service", () => {
+    onMachine(`mkdir -p /run/systemd/system
+      printf '#!/bin/sh\\necho "$*" >>/tmp/calls\\n' >/usr/bin/systemctl
+      chmod +x /usr/bin/systemctl
       dpkg --install cairn-kv_1_*.deb
-      [ "$(setting ETCD_DATA_DIR)" = "${expected}" ]`);
+      [ "$(cat /tmp/calls)" = daemon-reload ]
+      dpkg --install cairn-kv_2_*.deb
+      grep -x 'try-restart etcd' /tmp/calls`);
   });
 
   // Earlier packages removed etcd-server, and left its script.

@@ -273,6 +273,7 @@ until curl -sf localhost:2379/health >/dev/null; do sleep 0.1; done`,
     needsReference: true,
     steps: {
       systemctl: { elsewhere: systemd },
+      "if dpkg --verify": { elsewhere: debian },
       "apt remove": { elsewhere: debian },
       "mv /var/lib/etcd/default": {
         before: "mkdir /var/lib/etcd/default",
