@@ -87,3 +87,4 @@ export {
 export { Standby } from "./writer/standby.ts";
 export { storeImage } from "./writer/store-image.ts";
 export { isSameEntry } from "./writer/timeline-writer.ts";
+export { checkWritePermission } from "./writer/write-permission.ts";

@@ -51,6 +51,13 @@ export const TOOL_VARIABLE = "CAIRN_TOOL";
 /** Environment variable with the history in milliseconds that the program will set once the member is ready. */
 export const HISTORY_VARIABLE = "CAIRN_HISTORY_MS";
 
+/**
+ * Environment variable that is set if the member must check its bucket, log `AWAITING_CALL`, and take the store over
+ * only when the program writes to its standard input.
+ */
+export const AWAIT_CALL_VARIABLE = "CAIRN_AWAIT_CALL";
+export const AWAITING_CALL = "waiting for the program's first call before taking over the archive";
+
 /** Part of the error that calls get while an opened directory is missing. */
 export const STORE_MISSING = "was removed or moved while it was open";
 

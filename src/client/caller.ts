@@ -26,6 +26,8 @@ export interface Observed {
   outageEndMs: number;
   /** Generation of the embedded store that `revision` belongs to. See `EmbeddedLink`. */
   generation: number;
+  /** See `EmbeddedLink`. */
+  takeoverEndMs?: (() => number) | undefined;
 }
 
 export interface Caller {

@@ -61,7 +61,9 @@ export type LogIn = () => Promise<string | null>;
 
 export interface Deadline {
   /** Monotonic milliseconds; Infinity without one. */
-  readonly atMs: number;
+  atMs: number;
+  /** A timeout that sets `atMs` once there is a connection. */
+  readonly deferredMs?: number | undefined;
   readonly signal: AbortSignal | undefined;
 }
 
@@ -95,6 +97,7 @@ export abstract class ClusterCaller<Method extends Pick<RpcRow, "path" | "isRead
     this.#onConnectionChange = options.onConnectionChange;
     this.#replacesSilentToken = options.replacesSilentToken === true;
     this.#embedded = options.embedded;
+    this.observed.takeoverEndMs = options.embedded?.takeoverEndMs;
     this.clock = options.clock;
     this.#token = options.token ?? null;
   }
@@ -360,6 +363,8 @@ export abstract class ClusterCaller<Method extends Pick<RpcRow, "path" | "isRead
 
   protected deadlineOf(options: CallOptions): Deadline {
     const { timeoutMs, signal } = options;
+    if (options.defersTimeout)
+      return { atMs: Number.POSITIVE_INFINITY, deferredMs: timeoutMs, signal };
     const atMs =
       timeoutMs === undefined ? Number.POSITIVE_INFINITY : this.clock.monotonicMs() + timeoutMs;
     return { atMs, signal };

@@ -46,6 +46,11 @@ export interface EmbeddedLink {
   awaitsReturn(waitedMs: number, timeoutMs: number): boolean;
   /** Returns how often the store has been replaced by another one, whose revisions are unrelated. */
   generation?(): number;
+  /**
+   * Returns the monotonic time at which the first call after `open` had taken over a bucket, or Infinity until then.
+   * @internal
+   */
+  readonly takeoverEndMs?: () => number;
   /** What each open connection has seen of the store. @internal */
   readonly observers?: Set<{ readonly revision: number; readonly generation: number }>;
 }
@@ -117,6 +122,8 @@ export interface PeerAddresses {
 export interface CallOptions {
   /** Timeout in milliseconds, including retries and waiting for a connection. Default: no limit. */
   readonly timeoutMs?: number;
+  /** The timeout begins only once there is a connection. @internal */
+  readonly defersTimeout?: boolean;
   /** Fail immediately if the member has no leader. */
   readonly requireLeader?: boolean;
   /** Send the request only to a member that has a leader, and wait until there is one. */

@@ -278,7 +278,13 @@ export class SocketCaller extends ClusterCaller<ClientMethod, Uint8Array, Uint8A
 
   #pick(deadline: Deadline): Promise<Connection> {
     if (deadline.signal?.aborted) return Promise.reject(errContextCanceled);
-    return this.#balancer.pick(deadline.atMs, deadline.signal);
+    const { atMs, deferredMs, signal } = deadline;
+    const picked = this.#balancer.pick(atMs, signal);
+    if (deferredMs === undefined) return picked;
+    return picked.then((connection) => {
+      deadline.atMs = Math.min(atMs, this.clock.monotonicMs() + deferredMs);
+      return connection;
+    });
   }
 
   protected encode(method: ClientMethod, request: unknown): Uint8Array {

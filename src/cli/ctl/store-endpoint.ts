@@ -6,6 +6,7 @@ import { ownProgram } from "../own-program.ts";
 
 /** No address has a slash before its first colon. */
 const DIRECTORY = /^(?:\.\.?$|[^:]*\/)/;
+const BUCKET = /^(?:s3|gs|azblob):\/\//;
 /** Maximum time for the start of a member, unless --command-timeout is set. */
 const START_MS_MAX = 300_000;
 
@@ -23,6 +24,12 @@ export async function reachStore(
   flags: FlagSet,
 ): Promise<StoreAccess | null> {
   const [first = ""] = endpoints;
+  if (endpoints.length === 1 && BUCKET.test(first)) {
+    throw new ExitError(
+      ExitCode.badArguments,
+      'a bucket is not an endpoint; use "cairn archive" to inspect or restore its store',
+    );
+  }
   const hasDirectory = endpoints.some((endpoint) => DIRECTORY.test(endpoint));
   if (hasDirectory && endpoints.length > 1) {
     throw new ExitError(

@@ -1,5 +1,6 @@
 /** Ties the life of an embedded member to that of its program. `PROGRAM_VARIABLE` describes the protocol. */
-import { PROGRAM_VARIABLE } from "../../base/embedding.ts";
+import { AWAITING_CALL, PROGRAM_VARIABLE } from "../../base/embedding.ts";
+import type { Logger } from "../../io/index.ts";
 
 /** Maximum time for which a member serves after a signal. systemd kills a service after 90 seconds by default. */
 const SIGNAL_DELAY_MS = 60_000;
@@ -14,6 +15,17 @@ export function hasProgramExited(): boolean {
 /** Calls `onEnd` when the program has stopped the member, or has ended in any way. */
 export function onProgramEnd(onEnd: () => void): void {
   process.stdin.once("error", onEnd).once("end", onEnd).resume();
+}
+
+let firstCall: Promise<unknown> | undefined;
+
+/** Resolves when the member may take over its archive. See `AWAIT_CALL_VARIABLE`. */
+export async function awaitFirstCall(log: Logger): Promise<void> {
+  if (firstCall === undefined) {
+    firstCall = new Promise((resolve) => process.stdin.once("data", resolve));
+    log.info(AWAITING_CALL);
+  }
+  await firstCall;
 }
 
 /**

@@ -3,6 +3,7 @@
  * on signals, and tells systemd when it is ready.
  */
 import {
+  AWAIT_CALL_VARIABLE,
   EMBEDDING_VARIABLE,
   type Embedding,
   HISTORY_VARIABLE,
@@ -33,7 +34,7 @@ import { DirectoryGuard } from "./directory-guard.ts";
 import { allowsHints, commandOf, greetingOf, otherPortsOf } from "./greeting.ts";
 import { handedSockets } from "./handed-sockets.ts";
 import { notifySupervisor } from "./notify.ts";
-import { delaySignals, hasProgram, onProgramEnd } from "./program-signals.ts";
+import { awaitFirstCall, delaySignals, hasProgram, onProgramEnd } from "./program-signals.ts";
 import { EXIT_FAILED, EXIT_OK, failStart } from "./refuse.ts";
 import { shownArguments } from "./shown-arguments.ts";
 
@@ -80,6 +81,7 @@ export async function runMember(
       loss = error;
       onStop(stopStart);
     },
+    beforeTakeover: AWAIT_CALL_VARIABLE in process.env ? () => awaitFirstCall(log) : undefined,
     fail: dieOfFaults(
       log,
       (error) => running?.contain(error) === true,

@@ -13,10 +13,13 @@ export async function onFreePorts<Result>(
     try {
       return await start(await freePorts(count));
     } catch (error) {
-      const isTaken = error instanceof MemberError && error.message.includes(IN_USE);
-      if (!isTaken || attempt === ATTEMPTS) throw error;
+      if (!isPortTaken(error) || attempt === ATTEMPTS) throw error;
     }
   }
+}
+
+export function isPortTaken(error: unknown): boolean {
+  return error instanceof MemberError && error.message.includes(IN_USE);
 }
 
 /** Returns ports of 127.0.0.1 that nobody uses at this moment, all different. */

@@ -2,6 +2,7 @@
 import { type ChildProcess, spawn } from "node:child_process";
 import type { Socket } from "node:net";
 import {
+  AWAIT_CALL_VARIABLE,
   EMBEDDING_VARIABLE,
   type Embedding,
   HISTORY_VARIABLE,
@@ -22,6 +23,8 @@ export interface ProcessOptions {
   readonly isRestart?: boolean;
   /** See `HISTORY_VARIABLE`. */
   readonly historyMs?: number;
+  /** See `AWAIT_CALL_VARIABLE`. */
+  readonly awaitsCall?: boolean;
   /** See `StartRequest`. */
   readonly tool?: readonly string[];
   /** Is told of the process while it runs. */
@@ -33,7 +36,7 @@ export class MemberProcess extends MemberRun {
 
   constructor(
     options: RunOptions,
-    { embedding = "started", isRestart, historyMs, tool, keeper }: ProcessOptions = {},
+    { embedding = "started", isRestart, historyMs, awaitsCall, tool, keeper }: ProcessOptions = {},
   ) {
     super(options);
     const isShared = embedding === "shared";
@@ -42,6 +45,7 @@ export class MemberProcess extends MemberRun {
     env[PROGRAM_VARIABLE] = String(process.pid);
     if (isRestart) env[RESTART_VARIABLE] = "1";
     if (Number.isFinite(historyMs)) env[HISTORY_VARIABLE] = String(historyMs);
+    if (awaitsCall) env[AWAIT_CALL_VARIABLE] = "1";
     if (tool !== undefined) env[TOOL_VARIABLE] = "1";
     const script = embeddedScript();
     const [path = script === null ? executablePath() : prepareSelfStart(script, env), ...words] =
@@ -72,6 +76,12 @@ export class MemberProcess extends MemberRun {
 
   get wasKilled(): boolean {
     return this.#child.signalCode !== null;
+  }
+
+  /** Lets a member that awaits a call continue its start, and resolves when it serves. */
+  takeOver(): Promise<void> {
+    this.#child.stdin!.write("\n");
+    return this.ready;
   }
 
   /** Lets the program exit while the member runs. */

@@ -1,5 +1,5 @@
 /** A member that runs for this program: it is followed by its log. */
-import { LOCAL_ORIGIN } from "../../base/embedding.ts";
+import { AWAITING_CALL, LOCAL_ORIGIN } from "../../base/embedding.ts";
 import { clock } from "./clock.ts";
 import { MemberError } from "./member-error.ts";
 import { describeEntry, parseLine } from "./member-log.ts";
@@ -13,6 +13,8 @@ const REPLACED = '"msg":"this member was replaced';
 const STANDING_BY = "; rejecting all requests";
 /** Line of the log before a replaced member takes over again. */
 const RETURNING = "restarting to take over again";
+export const KILLED =
+  "the member was terminated by SIGKILL, probably because its container or machine ran out of memory";
 /** Time after a replacement within which a short script has usually given the archive back. */
 const OVERLAP_MS = 5000;
 /** Time within which a replaced member that gets a request finds out that its successor has stopped. */
@@ -32,11 +34,14 @@ export abstract class MemberRun {
   readonly signal: AbortSignal;
   /** Resolves when the member serves clients, and rejects with a MemberError if it ends before. */
   readonly ready: Promise<void>;
+  /** Like `ready`, but also resolves when the member has checked its bucket and awaits a call. */
+  readonly checked: Promise<void>;
   readonly #ended = new AbortController();
   readonly #onLog: RunOptions["onLog"];
   readonly #onReplaced: RunOptions["onReplaced"];
   readonly #lines: string[] = [];
   #isReady = (): void => {};
+  #onChecked = (): void => {};
   #isAsked = false;
   #isStopped = false;
   #hasBeenReady = false;
@@ -52,7 +57,11 @@ export abstract class MemberRun {
       this.#isReady = resolve;
       this.signal.addEventListener("abort", () => reject(this.signal.reason));
     });
-    this.ready.catch(() => {}); // nobody waits for a member that is stopped while it starts
+    this.checked = new Promise((resolve, reject) => {
+      this.#onChecked = resolve;
+      this.ready.then(resolve, reject);
+    });
+    this.checked.catch(() => {}); // nobody waits for a member that is stopped while it starts
   }
 
   /** The member has shut down cleanly, on request or with --idle-exit. */
@@ -80,6 +89,7 @@ export abstract class MemberRun {
   protected hear(lines: readonly string[]): void {
     for (const line of lines) {
       if (line.includes(READY)) this.#noteReady();
+      else if (line.includes(AWAITING_CALL)) this.#onChecked();
       else if (line.includes(RETURNING)) this.#replacement = null;
       else if (line.includes(REPLACED)) this.#noteReplaced(line);
       this.#onLog?.(line);
@@ -116,6 +126,7 @@ export abstract class MemberRun {
     this.#isStopped = code === 0 || (this.#isAsked && signal !== null);
     if (this.#isStopped)
       this.failed(this.#isAsked ? "the member was stopped" : "the member has shut down");
+    else if (signal === "SIGKILL") this.failed(KILLED);
     else if (signal !== null) this.failed(`the member was terminated by ${signal}`);
     else this.failed(this.#lastWords() ?? `the member exited with code ${code}`);
   }

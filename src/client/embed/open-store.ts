@@ -2,8 +2,10 @@
 import { STORE_MISSING } from "../../base/embedding.ts";
 import type { EmbeddedLink } from "../index.ts";
 import type { ConnectOptions, Kv } from "../public/index.ts";
-import { keepAliveDuring } from "./clock.ts";
+import { clock, keepAliveDuring } from "./clock.ts";
 import { connectStore } from "./connect-store.ts";
+import { isPortTaken } from "./free-ports.ts";
+import { KILLED } from "./member-run.ts";
 import { OpenLimits } from "./open-limits.ts";
 import type { OtherPrograms } from "./other-programs.ts";
 import { StoreHistory } from "./store-history.ts";
@@ -19,6 +21,8 @@ export interface StoreMember extends Pick<EmbeddedLink, "awaitsReturn"> {
   readonly signal: AbortSignal;
   /** Absent if no other program can attach to the member. */
   readonly others?: OtherPrograms;
+  /** Set for a bucket, whose member claims nothing and does not serve until this is called. */
+  readonly takeOver?: (() => Promise<void>) | undefined;
   /** See `rememberStore`. */
   hasSameStore?(seenRevision: number): boolean;
   /** If the member's files are no longer those at its location, gives the member up, which aborts `signal`. */
@@ -54,13 +58,21 @@ export class OpenStore {
   #released: Promise<unknown> = Promise.resolve();
   #openCount = 0;
   #generation = 0;
+  /** The takeover by the current member, once a call has begun it. */
+  #takeover: Promise<void> | null = null;
+  #takeoverEndMs = Number.NEGATIVE_INFINITY;
+  #isServing = false;
+  #hasServed = false;
+  /** The histories to set after the takeover, in the order of their requests, each with its client's credentials. */
+  readonly #deferredHistories = new Map<string, ConnectOptions>();
   readonly #link: EmbeddedLink = {
     locate: async () => {
       this.#member?.verify?.();
-      return (await keepAliveDuring(this.#runningMember())).url;
+      return (await keepAliveDuring(this.#servingMember())).url;
     },
     awaitsReturn: (waitedMs, timeoutMs) => this.#member?.awaitsReturn(waitedMs, timeoutMs) ?? true,
     generation: () => this.#generation,
+    takeoverEndMs: () => this.#takeoverEndMs,
     observers: new Set(),
   };
 
@@ -79,6 +91,7 @@ export class OpenStore {
     try {
       this.#member?.verify?.();
       if (this.#member?.signal.aborted !== false) await limits.wait(this.#runningOrNewMember());
+      if (!this.#isServing) this.#takeoverEndMs = Number.POSITIVE_INFINITY;
       limits.throwIfAborted();
       const idempotencyKeys = this.#parts.isDurable;
       kv = connectStore(
@@ -97,6 +110,12 @@ export class OpenStore {
       return closed;
     };
     if (history === null) return kv;
+    if (!this.#isServing) {
+      const { user, password, token } = options ?? {};
+      this.#deferredHistories.delete(history);
+      this.#deferredHistories.set(history, { user, password, token });
+      return kv;
+    }
     try {
       await limits.wait(this.#applyHistory(kv, history));
     } catch (error) {
@@ -118,6 +137,45 @@ export class OpenStore {
     }
   }
 
+  async #servingMember(): Promise<StoreMember> {
+    for (let attempt = 1; ; attempt++) {
+      const member = await this.#runningMember();
+      if (this.#isServing) return member;
+      try {
+        this.#takeover ??= this.#takeOver(member);
+        await this.#takeover;
+        return member;
+      } catch (error) {
+        // The member may have lost its port or been killed while it was waiting for this call.
+        const mayRetry = isPortTaken(error) || (error as Error).message === KILLED;
+        if (!mayRetry || attempt > 1 || this.#openCount === 0) throw error;
+      }
+    }
+  }
+
+  async #takeOver(member: StoreMember): Promise<void> {
+    await member.takeOver!();
+    const { url, signal, awaitsReturn } = member;
+    const locate = async (): Promise<string> =>
+      signal.aborted ? Promise.reject(signal.reason) : url;
+    for (const [history, credentials] of this.#deferredHistories) {
+      // The shared connections are waiting for this method, so that no call precedes the setting.
+      const kv = connectStore({ storeUrls: url, embedded: { locate, awaitsReturn } }, credentials);
+      try {
+        await this.#history.apply(kv, history, undefined);
+      } catch (error) {
+        signal.throwIfAborted();
+        this.#history.warnOfIgnored(history, (error as Error).message);
+      } finally {
+        await kv.close();
+      }
+      this.#deferredHistories.delete(history);
+    }
+    this.#isServing = true;
+    this.#hasServed = true;
+    this.#takeoverEndMs = Math.min(this.#takeoverEndMs, clock.monotonicMs());
+  }
+
   #countClient(history: string | null, change: 1 | -1): void {
     this.#openCount += change;
     this.#history.countClient(history, change);
@@ -135,7 +193,7 @@ export class OpenStore {
     }
   }
 
-  async #runningMember(isRestart = this.#member !== null): Promise<StoreMember> {
+  async #runningMember(isRestart = this.#member !== null && this.#hasServed): Promise<StoreMember> {
     if (this.#member !== null) {
       const { aborted, reason } = this.#member.signal;
       if (!aborted) return this.#member;
@@ -152,6 +210,9 @@ export class OpenStore {
       const previous = this.#member;
       const historyMs = this.#history.wantedMs;
       this.#member = await this.#parts.start({ isRestart, historyMs });
+      this.#takeover = null;
+      this.#isServing = this.#member.takeOver === undefined;
+      this.#hasServed ||= this.#isServing;
       this.#member.others?.announce(this.#history.wantedMs);
       if (previous?.hasSameStore?.(this.#seenRevision()) === false) this.#generation++;
       return this.#member;
@@ -174,6 +235,7 @@ export class OpenStore {
     if (this.#openCount > 0) return;
     const member = this.#member;
     this.#member = null;
+    this.#deferredHistories.clear();
     const released = Promise.resolve(member?.release());
     this.#released = released.catch(() => {});
     try {

@@ -8,19 +8,22 @@ export function startPrivateMember(
   settings: MemberSettings,
   { isRestart, historyMs }: StartRequest,
 ): Promise<StoreMember> {
+  const awaitsCall = settings.archive !== undefined;
   return onFreePorts(1, async ([port]) => {
     const url = `http://127.0.0.1:${port}`;
     const member = new MemberProcess(runOptionsOf(settings, url), {
       embedding: "opened",
       isRestart,
       historyMs,
+      awaitsCall,
     });
     member.unref();
-    await member.ready;
+    await member.checked;
     return {
       url,
       signal: member.signal,
       awaitsReturn: (waitedMs, timeoutMs) => member.awaitsReturn(waitedMs, timeoutMs),
+      takeOver: awaitsCall ? () => member.takeOver() : undefined,
       release: () => member.end(),
     };
   });

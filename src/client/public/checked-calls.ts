@@ -23,7 +23,10 @@ type Message = Record<string, unknown>;
 type AnyCalls = Record<string, (request: unknown, options: CallOptions) => unknown>;
 
 const RULES: Rules<
-  Omit<CallOptions, "isRetried" | "isForEtcdClient" | "idempotentWrite" | "generation">
+  Omit<
+    CallOptions,
+    "isRetried" | "isForEtcdClient" | "idempotentWrite" | "generation" | "defersTimeout"
+  >
 > = {
   timeoutMs: rounded,
   requireLeader: boolean,

@@ -62,6 +62,9 @@ export async function increment(
   const { root } = scope;
   const { ttl } = options;
   const signal = scope.etcd.signalOf(options.signal);
+  // A batch needs the deadlines of its calls, so this read first waits for the takeover.
+  if (scope.defersTimeout(options))
+    await scope.calls.range({ key, serializable: true }, scope.optionsOf(options));
   const endMs = clock.monotonicMs() + scope.optionsOf(options).timeoutMs!;
   const own: Increment = { amount, ttl, endMs, isSent: false, outcome: null };
   const counters = countersOfClients.get(root.etcd) ?? new Map<string, Counter>();

@@ -83,7 +83,6 @@ import {
   type WatchOptions,
 } from "./watch.ts";
 
-const TIMEOUT_DEFAULT_MS = 10_000;
 const SLASH = 0x2f;
 
 /**
@@ -102,9 +101,10 @@ export class Kv {
   constructor(client: EtcdClient, options: KvOptions | Scope = {}, outer?: Scope) {
     if (options instanceof Scope) this.#scope = options;
     else {
-      const { namespace, timeout = TIMEOUT_DEFAULT_MS } = options;
+      const { namespace, timeout } = options;
       const prefix = namespace === undefined ? EMPTY_BYTES : new Uint8Array(keyBytesOf(namespace));
-      this.#scope = new Scope(client, prefix, millisecondsOf(timeout), outer);
+      const timeoutMs = timeout === undefined ? null : millisecondsOf(timeout);
+      this.#scope = new Scope(client, prefix, timeoutMs, outer);
     }
   }
 

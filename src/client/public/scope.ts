@@ -13,6 +13,8 @@ import { CanceledError, publicError, TimeoutError, UnavailableError } from "./er
 import { Revocations } from "./revocations.ts";
 import { type Duration, type Key, keyBytesOf, millisecondsOf } from "./values.ts";
 
+const TIMEOUT_DEFAULT_MS = 10_000;
+
 /**
  * Options that every request accepts.
  *
@@ -43,18 +45,26 @@ export class Scope {
   readonly revocations: Revocations;
   readonly prefix: Uint8Array;
   readonly timeoutMs: number;
+  /** Null if the client has the default timeout. */
+  readonly #givenTimeoutMs: number | null;
   /** Scope of the client that this one was made from. It has the connections. */
   readonly #outer: Scope | null;
   readonly #held = new Set<Held>();
   /** Set by `close`, and resolved once all resources have been released. */
   #released: Promise<unknown> | null = null;
 
-  constructor(etcd: EtcdClient, prefix: Uint8Array, timeoutMs: number, outer: Scope | null = null) {
+  constructor(
+    etcd: EtcdClient,
+    prefix: Uint8Array,
+    timeoutMs: number | null,
+    outer: Scope | null = null,
+  ) {
     this.etcd = etcd;
     this.calls = outer?.etcd === etcd ? outer.calls : callsOf(etcd, publicError);
     this.revocations = outer?.revocations ?? new Revocations(etcd);
     this.prefix = prefix;
-    this.timeoutMs = timeoutMs;
+    this.timeoutMs = timeoutMs ?? TIMEOUT_DEFAULT_MS;
+    this.#givenTimeoutMs = timeoutMs;
     this.#outer = outer;
   }
 
@@ -70,7 +80,7 @@ export class Scope {
 
   /** Returns a scope with more before all keys. */
   within(prefix: Key): Scope {
-    return new Scope(this.etcd, this.prefixOf(prefix), this.timeoutMs, this);
+    return new Scope(this.etcd, this.prefixOf(prefix), this.#givenTimeoutMs, this);
   }
 
   /** Lets a resource end with the client, until it is dropped. */
@@ -177,7 +187,14 @@ export class Scope {
     this.#checkOpen();
     const { signal, timeout, generation, mayBeOld = false, serializable = mayBeOld } = options;
     const timeoutMs = timeout === undefined ? this.timeoutMs : millisecondsOf(timeout);
-    return { signal, timeoutMs, awaitsLeader: !serializable, generation };
+    const defersTimeout = this.defersTimeout(options);
+    return { signal, timeoutMs, defersTimeout, awaitsLeader: !serializable, generation };
+  }
+
+  /** The default timeout does not count the takeover of a bucket, which may have to download a large archive. */
+  defersTimeout({ timeout }: CallOptions): boolean {
+    const isDefault = timeout === undefined && this.#givenTimeoutMs === null;
+    return isDefault && this.etcd.observed?.takeoverEndMs?.() === Number.POSITIVE_INFINITY;
   }
 
   /** Starts the timeout of a call that takes several requests. The result returns the options for the next one. */
@@ -185,6 +202,13 @@ export class Scope {
     const { clock } = this.etcd;
     const endMs = clock.monotonicMs() + this.optionsOf(options).timeoutMs!;
     const { signal, generation } = options;
+    if (this.defersTimeout(options)) {
+      let remaining: (() => FollowUpOptions) | undefined;
+      return () => {
+        if (!this.defersTimeout(options)) remaining ??= this.startDeadline(options);
+        return remaining?.() ?? { signal, generation };
+      };
+    }
     return () => ({ signal, generation, timeout: Math.max(0, endMs - clock.monotonicMs()) });
   }
 

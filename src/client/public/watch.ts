@@ -139,8 +139,13 @@ export function changesOf(
   const call: Call = {
     revision: observed?.revision ?? 0,
     generation,
-    isLate: () =>
-      clock.monotonicMs() - calledAtMs > START_MS_MAX || (observed?.outageEndMs ?? -1) > calledAtMs,
+    isLate: () => {
+      // The program cannot change a bucket's store before it has taken it over.
+      const sinceMs = Math.max(calledAtMs, observed?.takeoverEndMs?.() ?? calledAtMs);
+      return (
+        clock.monotonicMs() - sinceMs > START_MS_MAX || (observed?.outageEndMs ?? -1) > sinceMs
+      );
+    },
   };
   const end = new AbortController();
   let isStarted = false;

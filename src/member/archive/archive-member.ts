@@ -65,7 +65,13 @@ export class MemberArchive {
     const loss = `writes from this member's previous run may be missing from ${files.store.url}`;
     this.#host.waiting?.(this.#mayHaveBacklog ? new UnarchivedWrites(loss) : undefined);
     if (keyId !== null) options.logger.info("encrypting the archive", { "key-id": keyId });
-    return new Takeover(files, options, config["archive-sync"], config["archive-takeover"]);
+    return new Takeover(
+      files,
+      options,
+      config["archive-sync"],
+      config["archive-takeover"],
+      this.#host.beforeTakeover,
+    );
   }
 
   finishTakeover(start: ArchivedStart): void {

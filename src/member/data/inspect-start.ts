@@ -2,6 +2,7 @@
 import {
   type ArchiveFiles,
   checkKeys,
+  checkWritePermission,
   clusterOf,
   type Epoch,
   findEnd,
@@ -49,6 +50,8 @@ export interface Start {
   readonly options: MemberOptions;
   /** Whether the member must not start while the archive does not respond. */
   readonly needsArchive: boolean;
+  /** See `MemberHost`. */
+  readonly beforeTakeover?: (() => Promise<void>) | undefined;
 }
 
 /** Adds the facts about the archive that the flags and the small files tell. */
@@ -97,10 +100,13 @@ function inspectFounding(options: MemberOptions): Founding {
 }
 
 async function findCurrent(
-  { archive, options }: Start,
+  { archive, options, beforeTakeover }: Start,
   { founding, epoch: own }: ArchiveFacts,
 ): Promise<Required<ArchiveFacts>["current"]> {
-  if (founding !== null) await archive.prepare();
+  if (beforeTakeover !== undefined) {
+    await Promise.all([archive.prepare(), checkWritePermission(archive)]);
+    await beforeTakeover();
+  } else if (founding !== null) await archive.prepare();
   const clusterId = founding?.clusterId ?? clusterOf(own!.timeline);
   const timeline = await timelineToContinue(archive, clusterId, (text) =>
     options.logger.warn(text),

@@ -54,6 +54,7 @@ export class Takeover {
   readonly #archive: ArchiveFiles;
   readonly #options: MemberOptions;
   readonly #allowsTakeover: boolean;
+  readonly #beforeTakeover: (() => Promise<void>) | undefined;
   readonly #instance: Instance;
   readonly #backoff: Backoff;
   #untilMs: number | undefined;
@@ -65,7 +66,9 @@ export class Takeover {
     options: MemberOptions,
     isSynced: boolean,
     allowsTakeover = true,
+    beforeTakeover?: () => Promise<void>,
   ) {
+    this.#beforeTakeover = beforeTakeover;
     this.#archive = archive;
     this.#options = options;
     this.#allowsTakeover = allowsTakeover;
@@ -111,9 +114,10 @@ export class Takeover {
     const { isSynced, epoch: own } = facts;
     const memberDirectory = `${dataDirectory}/member`;
     const needsArchive = isSynced || options.isInMemory === true || hasPromisedArchive(own);
+    const start = { archive, options, needsArchive, beforeTakeover: this.#beforeTakeover };
     switch (plan.kind) {
       case "inspect":
-        return addFact({ archive, options, needsArchive }, facts, plan.fact as ArchiveFact);
+        return addFact(start, facts, plan.fact as ArchiveFact);
       case "resume":
         return { ...facts, laterWake: await resumeAfterStop(archive, options) };
       case "join":
@@ -148,7 +152,7 @@ export class Takeover {
         if (isSynced || options.isInMemory === true) await archive.requireAtomicity();
         const begun = await beginCluster(archive, instance, clusterId, replaySettingsOf(options));
         // Another instance may have been faster.
-        if (begun === null) return addFact({ archive, options, needsArchive }, facts, "current");
+        if (begun === null) return addFact(start, facts, "current");
         const epoch = { timeline: begun.end.timeline, epoch: 0, timelineId: instance.id };
         disk.makeDirectory(memberDirectory);
         writeEpoch(disk, memberDirectory, { ...epoch, needsArchive });

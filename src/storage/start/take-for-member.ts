@@ -100,7 +100,7 @@ function onDatabaseLocked(
       `another process has locked ${path}. Programs can share a directory only if they all use ` +
         "open() with the same real path, run as the same user and see the same /tmp, and not on " +
         "Windows. A container or a systemd service with PrivateTmp or DynamicUser has its own " +
-        "/tmp: run both programs inside of it, or set PrivateTmp=no",
+        "/tmp: mount the same /tmp in both containers, or set PrivateTmp=no",
     );
   }
   if (waitedMs === 0) logger.info("waiting for another process to release the db file", { path });

@@ -281,7 +281,7 @@ describeLong("a bucket", () => {
       return program.lines;
     };
     try {
-      await run(`await (await open("${bucket}", { history: "1h" })).close()`);
+      await run(`await (await open("${bucket}", { history: "1h" })).close(); await kv.get("a")`);
       const list = "(await kv.etcd.settingList()).settings";
       const print = `console.log(${list}.find(({ name }) => name === "${RETENTION}").value)`;
       expect(await run(print)).toEqual(["1h"]);

@@ -1,0 +1,169 @@
+// `open` only checks a bucket, and the first call takes its store over.
+import { afterAll, beforeAll, beforeEach, expect, spyOn, test } from "bun:test";
+import { readFileSync } from "node:fs";
+import { open } from "../../../src/client/embed/main.ts";
+import { describeLong } from "../../support/long-test.ts";
+import { PROC } from "../../support/requirements.ts";
+import { until } from "../../support/until.ts";
+import { processesWith } from "../../support/user-project.ts";
+import { GcsStandIn } from "../archive/gcs-stand-in.ts";
+import { BUCKET } from "../archive/s3-server.ts";
+
+let server;
+let warn;
+let bucket;
+let location;
+let requests;
+/** May delay a request, or respond in the place of the bucket. */
+let intercept;
+
+beforeAll(() => {
+  warn = spyOn(console, "warn").mockImplementation(() => {});
+  const fetch = async (request) => {
+    const { pathname, searchParams } = new URL(request.url);
+    const name = searchParams.get("name") ?? decodeURIComponent(pathname);
+    const kind = searchParams.has("prefix") ? "LIST" : request.method;
+    requests.push(`${kind} ${name}`);
+    return (await intercept(kind)) ?? bucket.respond(request);
+  };
+  server = Bun.serve({ hostname: "127.0.0.1", port: 0, idleTimeout: 0, fetch });
+  process.env.STORAGE_EMULATOR_HOST = server.url.origin;
+});
+beforeEach(() => {
+  bucket = new GcsStandIn();
+  location = `gs://${BUCKET}/${crypto.randomUUID()}`;
+  requests = [];
+  intercept = () => {};
+  warn.mockClear();
+});
+afterAll(() => {
+  warn.mockRestore();
+  delete process.env.STORAGE_EMULATOR_HOST;
+  return server.stop(true);
+});
+
+const members = () => processesWith(`--archive=${location}`);
+const failureOf = (call) => call.catch((error) => error);
+const denied = () => Response.json({ error: { message: "Denied" } }, { status: 403 });
+
+async function createStore() {
+  await using kv = await open(location);
+  await kv.put("a", "1");
+}
+
+/** A takeover begins with a listing. Returns the function that lets it continue. */
+function holdTakeover() {
+  const { promise, resolve } = Promise.withResolvers();
+  intercept = (kind) => (kind === "LIST" ? promise : undefined);
+  return resolve;
+}
+
+describeLong("open on a bucket", () => {
+  test("changes nothing without a valid call, whatever its options", async () => {
+    await createStore();
+    const stored = () => [...bucket.objects].filter(([name]) => !name.includes("/clock/"));
+    const before = stored();
+    const kv = await open(location, { history: "1s", user: "ann", password: "secret" });
+    await expect(kv.namespace("a/").get("")).rejects.toThrow(TypeError);
+    const canceled = await failureOf(kv.get("a", { signal: AbortSignal.abort() }));
+    await kv.close();
+    expect([canceled.name, stored(), members()]).toEqual(["AbortError", before, []]);
+  });
+
+  test("throws for a wrong address, a missing permission and ignored conditions", async () => {
+    await expect(open("gs://other-bucket/store")).rejects.toThrow("does not exist");
+    await createStore();
+    intercept = (kind) => (kind === "POST" ? denied() : undefined);
+    await expect(open(location)).rejects.toThrow("Denied");
+    intercept = () => bucket.objects.clear();
+    await expect(open(location)).rejects.toThrow("conditional writes");
+  });
+
+  test("sets the history before the first call, in the process that has checked the bucket", async () => {
+    await using kv = await open(location, { history: "1h" });
+    const before = members();
+    const [, { settings }] = await Promise.all([kv.put("a", "1"), kv.etcd.settingList()]);
+    expect(settings.find(({ name }) => name === "auto-compaction-retention").value).toBe("1h");
+    expect([members(), warn.mock.calls]).toEqual([before, []]);
+  });
+
+  test("continues from what another instance has written since", async () => {
+    await createStore();
+    const written = bucket;
+    bucket = new GcsStandIn();
+    await using kv = await open(location);
+    bucket = written;
+    expect(await kv.increment("a")).toBe(2);
+  });
+
+  test("lets a signal or an explicit timeout end the wait, but not the default timeout", async () => {
+    await createStore();
+    await using kv = await open(location);
+    await using limited = await open(location, { timeout: "11s" });
+    const resume = holdTakeover();
+    const callsOf = (client, options) => [
+      client.get("a", options),
+      client.getMany(["a", "b"], options),
+      client.put("watched", "1", options),
+      client.put("expiring", "1", { ttl: "1m", ...options }),
+      client.refresh("a", options),
+      client.namespace("n/").increment("a", 1, options),
+      client.delete("b", options),
+      Array.fromAsync(client.list("", options)),
+      client.if([], (t) => t.put("c", "1"), undefined, options),
+      client.transaction((t) => t.get("a"), options),
+      client.lease("1m", options),
+      client.tryLock("job", options),
+    ];
+    const namesOf = async (calls) =>
+      new Set((await Promise.all(calls.map(failureOf))).map(({ name }) => name));
+    const laterLoop = kv.watch("watched");
+    const waiting = Promise.all([kv.watch("watched").next(), kv.lock("other"), ...callsOf(kv)]);
+    const outcomes = await Promise.all([
+      namesOf(callsOf(kv, { signal: AbortSignal.timeout(50) })),
+      namesOf([...callsOf(kv, { timeout: 50 }), ...callsOf(limited)]),
+    ]);
+    expect(outcomes).toEqual([new Set(["AbortError"]), new Set(["TimeoutError"])]);
+    resume();
+    await waiting;
+    expect((await laterLoop.next()).value).toMatchObject({ type: "put" });
+    expect([(await kv.get("n/a")).value, (await kv.get("c")).version]).toEqual(["1", 1]);
+  });
+
+  test("does not wait for the takeover when it is closed", async () => {
+    const kv = await open(location);
+    holdTakeover();
+    const call = failureOf(kv.put("a", "1"));
+    await until(() => requests.some((each) => each.startsWith("LIST")));
+    await kv.close();
+    expect([(await call).name, members()]).toEqual(["AbortError", []]);
+  });
+
+  test("reports a failed takeover at the call, and tries again at the next one", async () => {
+    await using kv = await open(location);
+    intercept = (kind) => (kind === "LIST" ? denied() : undefined);
+    for (const call of [() => kv.put("a", "1"), () => kv.lock("a"), () => kv.watch("").next()]) {
+      const { message, mayHaveHappened } = await failureOf(call());
+      expect([message, mayHaveHappened]).toEqual([expect.stringContaining("Denied"), false]);
+    }
+    intercept = (kind) => {
+      if (kind === "LIST") for (const pid of members()) process.kill(pid, "SIGKILL");
+    };
+    expect((await failureOf(kv.get("a"))).message).toMatch(/SIGKILL.*out of memory/);
+    intercept = () => {};
+    expect(await kv.increment("a")).toBe(1);
+  });
+
+  test("replaces a member that was killed just before the first call", async () => {
+    await using kv = await open(location);
+    process.kill(members()[0], "SIGKILL");
+    expect(await kv.increment("a")).toBe(1);
+  });
+
+  test.skipIf(process.platform !== "linux")("survives the loss of its member's port", async () => {
+    await using kv = await open(location);
+    const [, port] = /127\.0\.0\.1:(\d+)/.exec(readFileSync(`${PROC}/${members()[0]}/cmdline`));
+    using _other = Bun.listen({ hostname: "127.0.0.1", port: +port, socket: { data() {} } });
+    expect(await kv.increment("a")).toBe(1);
+  });
+});
