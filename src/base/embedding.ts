@@ -7,6 +7,9 @@ export const EMBEDDED_PATH = /^(\/\$bunfs|[A-Z]:[/\\]~BUN)[/\\]/;
 /** On Linux, this is the running executable even after a deployment has replaced its file. */
 export const OWN_EXECUTABLE = "/proc/self/exe";
 
+/** Variables that this process needs to start itself again, and that no other child may inherit. */
+export const selfStartEnvironment: Record<string, string | undefined> = {};
+
 /** Global symbol of the function that returns the path of the member's script in a compiled application. */
 export const MEMBER_SCRIPT_KEY = `cairn-kv.member-script.${CAIRN_VERSION}`;
 
@@ -90,5 +93,14 @@ export const CONTROL_LINES = {
   close: "close",
 } as const;
 
-/** File in a data directory with the URL of its shared member. It is empty while that runs only for `cairn ctl`. */
+/**
+ * File in a data directory with the URL of its latest shared member. It is never emptied or removed, because tools take
+ * an empty address for their default, which may be another store.
+ */
 export const ENDPOINT_FILE = "member/endpoint";
+
+/** While a member runs only for `cairn ctl`, it publishes its URL with this suffix, at which nothing listens. */
+export const TOOL_SUFFIX = "-for-ctl";
+
+/** Empty file in a data directory that once had an archive, which says that its latest owner ran without one. */
+export const ARCHIVE_OMITTED_FILE = "archive-omitted";

@@ -10,10 +10,13 @@ import {
   OWN_EXECUTABLE,
   PROGRAM_VARIABLE,
 } from "../../base/embedding.ts";
+import { warnOnce } from "../index.ts";
 import { MemberError } from "./member-error.ts";
 
 /** Earlier versions may ignore the preload, and run the application again. */
 const BUN_VERSION_MIN = "1.3.14";
+/** Earlier versions ignore the sockets that are passed to an HTTP server (oven-sh/bun#35285). */
+const BUN_VERSION_WITH_HTTP = "1.4.0";
 
 const runtime = globalThis as {
   readonly Bun?: { readonly main: string };
@@ -35,10 +38,17 @@ export function embeddedScript(): string | null {
 /** Returns the path that starts this program, and changes `env` so that it runs `script` instead of its own code. */
 export function prepareSelfStart(script: string, env: NodeJS.ProcessEnv): string {
   const version = process.versions.bun!;
-  const isOld = version.localeCompare(BUN_VERSION_MIN, "en", { numeric: true }) < 0;
-  if (isOld || PROGRAM_VARIABLE in process.env) {
+  const isBefore = (other: string): boolean =>
+    version.localeCompare(other, "en", { numeric: true }) < 0;
+  if (isBefore(BUN_VERSION_MIN) || PROGRAM_VARIABLE in process.env) {
     throw new MemberError(
-      `Bun ${version} cannot run a member inside of a compiled program; use Bun ${BUN_VERSION_MIN} or later`,
+      `Bun ${version} cannot run a member inside of a compiled program; use Bun ${BUN_VERSION_WITH_HTTP} or later`,
+    );
+  }
+  if (isBefore(BUN_VERSION_WITH_HTTP)) {
+    warnOnce(
+      `with Bun ${version}, the member does not respond over HTTP/1, which health checks and ` +
+        `"cairn ctl restore" need; compile this program with Bun ${BUN_VERSION_WITH_HTTP} or later`,
     );
   }
   // The application's bunfig.toml could preload its code, and its .env could configure another member.

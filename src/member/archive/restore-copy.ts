@@ -8,6 +8,7 @@ import * as z from "zod/mini";
 import type { StateHash } from "../../archive/index.ts";
 import { byteSizeText } from "../../base/byte-size.ts";
 import { neededDiskBytes, spareDiskBytes } from "../../base/disk-budget.ts";
+import { selfStartEnvironment } from "../../base/embedding.ts";
 import { type Disk, type DiskSpace, freeMemoryBytes, poll } from "../../io/index.ts";
 import type { Member } from "../../server/index.ts";
 import type { Config } from "../settings/flag-table.ts";
@@ -90,6 +91,7 @@ export async function restoreInChildProcess(
     // Every user of the machine sees the arguments, and the command may hold a password.
     env: {
       ...Bun.env,
+      ...selfStartEnvironment,
       ETCD_ARCHIVE_KEY_FILE: config["archive-key-file"],
       ETCD_ARCHIVE_KEY_COMMAND: config["archive-key-command"],
     },

@@ -16,6 +16,7 @@ import {
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { writeMemberScript } from "../../../build/client/bun-entries.ts";
+import { cairnCommand } from "../../support/cairn-command.ts";
 import { describeLong } from "../../support/long-test.ts";
 import { createProject, membersOf } from "../../support/user-project.ts";
 
@@ -76,6 +77,20 @@ describeLong("a compiled application", () => {
     child.stdin.end();
     expect([await read(), await child.exited], await child.stderr.text()).toEqual(["2\n", 0]);
     expect(readFileSync(join(machine, "starts"), "utf8")).toBe("preload main ");
+  });
+
+  test("passes its preload on to its own restore, but not to a key command", () => {
+    const command = `'${process.execPath}' --print 'Buffer.alloc(32, 7).toString("base64")'`;
+    const source = `import { startMember } from "cairn-kv/member";
+      const flags = { "archive-key-command": ${JSON.stringify(command)} };
+      await using member = await startMember({ archive: "archive", dataDir: "archived", flags });
+      const kv = member.connect({ timeout: "1m" });
+      const { revision } = await kv.put("a", "1");
+      await kv.etcd.compact({ revision: (await kv.put("a", "2")).revision });
+      const words = ["--endpoints=" + member.url, "restore", "--at=" + revision, "--yes"];
+      await Bun.$\`\${${JSON.stringify(cairnCommand("ctl"))}} \${words}\`.quiet();
+      console.log("restored", String(await kv.get("a")));`;
+    expect(run(build("keys.ts", source, "--compile"))).toStartWith("restored 1\n");
   });
 
   test("does not grow if it only connects", () => {
