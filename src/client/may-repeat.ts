@@ -22,6 +22,12 @@ export function mayRepeat(
   return isRead || BY_REQUEST.get(path)?.(request as never) === true;
 }
 
+/** Returns whether a unary call may change the content of the store. */
+export function mayWrite(method: Pick<RpcRow, "path" | "isRead">, request: unknown): boolean {
+  if (/\/(?:Authenticate|Defragment)$/.test(method.path)) return false;
+  return BY_REQUEST.get(method.path) === keepsPlace || !mayRepeat(method, request);
+}
+
 export function onlyReads({ success = [], failure = [] }: TxnRequestInit): boolean {
   const isRead = ({ request_range, request_txn }: RequestOpInit): boolean =>
     request_range !== undefined || (request_txn !== undefined && onlyReads(request_txn));

@@ -71,6 +71,8 @@ export interface ClientOptions {
   /** Logs in again if calls with a simple token get no response, as happens after a restore. */
   readonly replacesSilentToken?: boolean;
   readonly endpoints: readonly string[];
+  /** If set, every call that would change the store fails with this error, without being sent. @internal */
+  readonly writeRejection?: Error | undefined;
   /** If set, endpoints without a scheme use TLS, too. */
   readonly tls?: TlsOptions;
   /** Returns the certificates for each new connection, instead of `tls`. */

@@ -23,6 +23,7 @@ import type { Connection } from "./connection.ts";
 import { OversizedMessageError } from "./frame-reader.ts";
 import { type CallListener, GrpcCall } from "./grpc-call.ts";
 import { type IdempotentWrite, PROBE_KEY } from "./idempotent-write.ts";
+import { mayWrite } from "./may-repeat.ts";
 import {
   type CallOptions,
   type ClientOptions,
@@ -84,7 +85,10 @@ export class SocketCaller extends ClusterCaller<ClientMethod, Uint8Array, Uint8A
   }
 
   unary<Response>(path: string, request: unknown, options: CallOptions = {}): Promise<Response> {
-    return this.callMethod(methodOf(path), request, options);
+    const method = methodOf(path);
+    const { writeRejection } = this.#options;
+    if (writeRejection && mayWrite(method, request)) return Promise.reject(writeRejection);
+    return this.callMethod(method, request, options);
   }
 
   /** Opens a streaming call; rejects when no connection was to be had. */

@@ -1,4 +1,5 @@
 export { FENCE_ALARMS } from "./archive/lift-fence.ts";
+export { recordArchiveUse } from "./archive/outdated-archive.ts";
 export { startProblems } from "./check-start.ts";
 export type { FindPeers, PeerSide } from "./network/peer-side.ts";
 export { sendExitNotice } from "./overview/exit-notices.ts";

@@ -69,9 +69,9 @@ export async function withSession(
   options: SessionOptions = {},
 ): Promise<void> {
   let store = null as StoreAccess | null;
-  const locate = async (given: readonly string[]): Promise<readonly string[]> => {
+  const locate = async (given: readonly string[]): Promise<StoreAccess | null> => {
     store = await reachStore(given, flags);
-    return store === null ? given : [store.url];
+    return store;
   };
   try {
     const session = await openSession(context, flags, options, locate);
@@ -114,7 +114,7 @@ async function openSession(
     allowsEmptyPassword = false,
     sendsAnySize = isCalledCairn(),
   }: SessionOptions,
-  locate: (given: readonly string[]) => Promise<readonly string[]>,
+  locate: (given: readonly string[]) => Promise<StoreAccess | null>,
 ): Promise<Session> {
   applyEnvironment(context, flags);
   if (flags.flag("debug")) describeFlags(context, flags);
@@ -134,7 +134,8 @@ async function openSession(
   if (given.length === 0) {
     throw new ExitError(ExitCode.badConnection, "etcdclient: no available endpoints");
   }
-  const endpoints = await locate(given);
+  const store = await locate(given);
+  const endpoints = store === null ? given : [store.url];
   const failures = new Map<string, string>();
   const reached = new Set<string>();
   const accepted = new Set<string>();
@@ -142,6 +143,7 @@ async function openSession(
   const options: ClientOptions = {
     clock: context.clock,
     endpoints,
+    writeRejection: store?.writeRejection,
     tls,
     dial: (endpoint, material, listener) =>
       dial(endpoint, material, {

@@ -14,6 +14,8 @@ export interface StoreAccess {
   readonly url: string;
   /** Aborts when the member has exited. */
   readonly signal: AbortSignal;
+  /** See `ClientOptions`. */
+  readonly writeRejection: Error | undefined;
   /** Stops the member, unless a program uses it. */
   release(): Promise<void>;
 }
@@ -38,17 +40,28 @@ export async function reachStore(
     );
   }
   if (!hasDirectory && !first.startsWith("unix:")) return null;
-  const { attachTool, isStoreUrl } = await import("../../client/embed/tool.ts");
+  const { attachTool, hadArchive, isStoreUrl } = await import("../../client/embed/tool.ts");
   const timeoutMs = flags.changed("command-timeout")
     ? flags.number("command-timeout")
     : START_MS_MAX;
   try {
-    if (hasDirectory) return await attachTool(first, ownProgram(), timeoutMs);
+    if (hasDirectory) {
+      const member = await attachTool(first, ownProgram(), timeoutMs);
+      return { ...member, writeRejection: hadArchive(first) ? archiveError(first) : undefined };
+    }
     if (isStoreUrl(first)) await checkListening(first);
     return null;
   } catch (error) {
     throw new ExitError(ExitCode.badConnection, (error as Error).message);
   }
+}
+
+function archiveError(directory: string): ExitError {
+  return new ExitError(
+    ExitCode.error,
+    `${directory} was last used with an archive, which would lack this write; ` +
+      "start the member that owns the directory, and pass its address",
+  );
 }
 
 async function checkListening(url: string): Promise<void> {

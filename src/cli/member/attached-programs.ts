@@ -25,10 +25,11 @@ export class AttachedPrograms {
   readonly histories = new WantedHistories();
   readonly #attached = new Set<Socket>();
   /** The attached connections that belong to `cairn ctl`. */
-  readonly #tools = new WeakSet<Socket>();
+  readonly #tools = new Set<Socket>();
   /** Programs of another version, which wait until the member has finished its work for `cairn ctl` and exits. */
   readonly #deferred = new Set<Socket>();
-  readonly #isForTool: boolean;
+  /** Whether `cairn ctl` was the last to leave, or before anyone has left, whether it has started the member. */
+  #wasForTool: boolean;
   #url = "";
   readonly #ready = Promise.withResolvers<void>();
   readonly #member: SharedMember;
@@ -41,11 +42,15 @@ export class AttachedPrograms {
 
   constructor(member: SharedMember, isForTool: boolean = false) {
     this.#member = member;
-    this.#isForTool = isForTool;
+    this.#wasForTool = isForTool;
   }
 
   get isEmpty(): boolean {
     return this.#attached.size === 0;
+  }
+
+  get hasOnlyTools(): boolean {
+    return this.isEmpty ? this.#wasForTool : this.#tools.size === this.#attached.size;
   }
 
   /** Begins to respond to programs, including those that have connected during the start. */
@@ -117,13 +122,10 @@ export class AttachedPrograms {
   }
 
   #turnAway(socket: Socket): void {
-    const hasOnlyTools = this.isEmpty
-      ? this.#isForTool
-      : this.#attached.values().every((each) => this.#tools.has(each));
     // A program that was upgraded and restarted must not fail because its old member still lingers.
     // One that has started this member itself, after an upgrade under it, would only start another one like it.
     if (this.isEmpty && this.#hasServed) this.#member.stop();
-    else if (hasOnlyTools) this.#deferred.add(socket);
+    else if (this.hasOnlyTools) this.#deferred.add(socket);
     else socket.end(`${CAIRN_VERSION}\n`);
   }
 
@@ -164,6 +166,7 @@ export class AttachedPrograms {
 
   #detach(socket: Socket): void {
     this.#attached.delete(socket);
+    this.#wasForTool = this.#tools.delete(socket);
     this.#unlock(socket);
     this.#setHistory(socket, null);
   }

@@ -19,6 +19,7 @@ import {
   ListenerProblem,
   type MemberHost,
   type RunningMember,
+  recordArchiveUse,
   sendExitNotice,
   startMember,
   stopAfterArchiving,
@@ -73,7 +74,8 @@ export async function runMember(
     opened: (member) => {
       running = member;
       if (!member.member.options.isInMemory) guard.onOpened();
-      sharing?.opened(member, owner);
+      if (sharing === undefined) recordArchiveUse(member.member.options, config.archive !== "");
+      else sharing.opened(member, owner);
       const isEarly = (): boolean => member.archive === null && !member.isStopping;
       onStop(() => (isEarly() && stopStart()) || member.stop());
     },

@@ -10,12 +10,12 @@ import { once } from "node:events";
 import { existsSync, promises, readdirSync, readFileSync, rmSync } from "node:fs";
 import { createServer } from "node:net";
 import { basename, dirname, join } from "node:path";
-import { CONTROL_SUFFIX, ENDPOINT_FILE, TOOL_VARIABLE } from "../../base/embedding.ts";
+import { CONTROL_SUFFIX, ENDPOINT_FILE, TOOL_SUFFIX, TOOL_VARIABLE } from "../../base/embedding.ts";
 import { memberPaths } from "../../base/member-paths.ts";
 import { BunClock, BunDisk } from "../../io/bun/index.ts";
 import type { RootLogger } from "../../io/bun/log/index.ts";
 import { DiskError, poll } from "../../io/index.ts";
-import type { RunningMember } from "../../member/index.ts";
+import { type RunningMember, recordArchiveUse } from "../../member/index.ts";
 import type { Config } from "../../member/settings/index.ts";
 import { writeText, writeTextFile } from "../../storage/index.ts";
 import { LogLockWatch, type OwnerRecord, UnattendedFiles } from "../../storage/system/index.ts";
@@ -48,7 +48,7 @@ export class SharedHost {
   #url = "";
   #endpointPath = "";
   #hasHadProgram = false;
-  #keepsHistoryUntilMs = isForTool ? Number.POSITIVE_INFINITY : 0;
+  #keepsHistoryUntilMs = 0;
   // The log has every acknowledged write, so the member need not stop cleanly. Nobody is there to be told.
   readonly #files = new UnattendedFiles(() => process.exit(EXIT_OK));
   #directories: readonly string[] = [];
@@ -76,9 +76,12 @@ export class SharedHost {
       opened: (running, owner) => {
         this.#running = running;
         this.#owner = owner;
-        running.member.parts.autoCompactor.isSuspended = () =>
-          this.#clock.monotonicMs() < this.#keepsHistoryUntilMs;
-        if (isForTool && !this.#hasHadProgram) this.#publish("");
+        const { autoCompactor, reclaimer } = running.member.parts;
+        reclaimer.isSuspended = () => this.#programs.hasOnlyTools;
+        autoCompactor.isSuspended = () =>
+          this.#programs.hasOnlyTools || this.#clock.monotonicMs() < this.#keepsHistoryUntilMs;
+        if (isForTool && !this.#hasHadProgram)
+          this.#publish(this.#url.slice(0, -TOOL_SUFFIX.length) + TOOL_SUFFIX);
       },
     });
     if (status >= 0) return status;
@@ -159,17 +162,16 @@ export class SharedHost {
     if (isTool || this.#hasHadProgram) return;
     this.#hasHadProgram = true;
     if (isForTool) this.#keepsHistoryUntilMs = this.#clock.monotonicMs() + HISTORY_GRACE_MS;
-    this.#publish(`${this.#url}\n`);
+    this.#publish(this.#url);
+    recordArchiveUse(this.#running!.member.options, false);
   }
 
-  /** Writes the endpoint file, or removes it if `text` is null. */
-  #publish(text: string | null): void {
+  #publish(url: string): void {
     const { disk } = this.#running!.member.options;
-    ignoreDiskError(() =>
-      text === null
-        ? disk.remove(this.#endpointPath)
-        : writeTextFile(disk, this.#endpointPath, text),
-    );
+    ignoreDiskError(() => {
+      writeTextFile(disk, `${this.#endpointPath}.next`, `${url}\n`);
+      disk.rename(`${this.#endpointPath}.next`, this.#endpointPath);
+    });
   }
 
   #onUnattended(): void {
@@ -179,7 +181,7 @@ export class SharedHost {
 
   #stop(): void {
     this.#exitIfDataIsGone();
-    if (!this.#isStopping) this.#publish(null);
+    if (!this.#isStopping && !this.#hasHadProgram) this.#publish(this.#url);
     this.#isStopping = true;
     void this.#running!.stop(STOP_GRACE_MS).then(() => process.exit(EXIT_OK));
   }

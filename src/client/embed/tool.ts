@@ -1,6 +1,6 @@
 /** Lets `cairn ctl` use a directory of `open`, as one more program that shares its member. */
 import { existsSync, realpathSync, statSync } from "node:fs";
-import { ENDPOINT_FILE } from "../../base/embedding.ts";
+import { ARCHIVE_OMITTED_FILE, ENDPOINT_FILE } from "../../base/embedding.ts";
 import { memberPaths } from "../../base/member-paths.ts";
 import { RUNS_FILE } from "../../base/member-runs.ts";
 import { keepAliveDuring } from "./clock.ts";
@@ -26,6 +26,12 @@ export async function attachTool(
   const member = await attached;
   if (member === null) throw new MemberError(`neither /tmp nor ${path} can hold a socket`);
   return { ...member, release: () => keepAliveDuring(member.release()) };
+}
+
+/** Returns whether the latest owner of a directory had an archive, which the member of `cairn ctl` does not write. */
+export function hadArchive(path: string): boolean {
+  const has = (name: string): boolean => existsSync(`${path}/member/${name}`);
+  return has("archive.json") && !has(ARCHIVE_OMITTED_FILE);
 }
 
 function checkStore(path: string): void {

@@ -2,8 +2,11 @@
  * Warns when a member leaves an archive that claims to have all of its writes. The member cannot withdraw that claim
  * without the archive. It starts nevertheless, because that is the only way to serve during an outage of the store.
  */
+import { ARCHIVE_OMITTED_FILE } from "../../base/embedding.ts";
 import { NewerFormat } from "../../base/newer-format.ts";
+import { DiskError } from "../../io/index.ts";
 import type { MemberOptions } from "../../server/index.ts";
+import { removeFile, writeTextFile } from "../../storage/index.ts";
 import { EPOCH_FILE, hasPromisedArchive, readEpoch } from "./epoch-file.ts";
 import { STOP_FILE } from "./stop-file.ts";
 
@@ -28,6 +31,23 @@ export function warnIfArchiveIsOmitted({ disk, dataDirectory, logger }: MemberOp
   } catch (error) {
     // A member without an archive does not depend on this file.
     if (!(error instanceof NewerFormat || error instanceof SyntaxError)) throw error;
+  }
+}
+
+/** Records whether the directory's owner has an archive, which a write by `cairn ctl` would bypass. */
+export function recordArchiveUse(
+  { disk, dataDirectory }: MemberOptions,
+  hasArchive: boolean,
+): void {
+  const directory = `${dataDirectory}/member`;
+  if (hasArchive) removeFile(disk, directory, ARCHIVE_OMITTED_FILE);
+  else if (disk.exists(`${directory}/${EPOCH_FILE}`)) {
+    try {
+      writeTextFile(disk, `${directory}/${ARCHIVE_OMITTED_FILE}`, "");
+    } catch (error) {
+      // A store on a full disk must still open.
+      if (!(error instanceof DiskError)) throw error;
+    }
   }
 }
 

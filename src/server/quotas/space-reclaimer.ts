@@ -67,6 +67,8 @@ export class SpaceReclaimer {
   compactionCount = 0;
   /** Unix time of the latest of them, or 0. */
   compactedSeconds = 0;
+  /** Returns whether all history must be kept for now. Writes are then rejected as if there were none. */
+  isSuspended = (): boolean => false;
   readonly #parts: SpaceReclaimerParts;
   #timer: Timer | null = null;
   #isBusy = false;
@@ -115,6 +117,7 @@ export class SpaceReclaimer {
     if (!this.#compacts()) return false;
     if (limit === "group") return true;
     if (limit === "quota") return bytes < account.limits.quotaBytes;
+    if (this.isSuspended()) return false;
     // The guard measures again at each call, so the shortage that this write met may be over.
     return inMemory.isReliefExpected() || (limit === "memory" && !inMemory.isShort());
   }
@@ -123,7 +126,7 @@ export class SpaceReclaimer {
   awaitsDisk(call: object, bytes: number): boolean {
     const { disks, waiting, onDisk } = this.#parts;
     if (!disks.fits(bytes)) return true;
-    return this.#compacts() && onDisk.shouldDelay(bytes) && waiting.waitedMs(call) < DELAY_MS_MAX;
+    return this.#mayCompact() && onDisk.shouldDelay(bytes) && waiting.waitedMs(call) < DELAY_MS_MAX;
   }
 
   /** Returns whether a write waits while the history gives way to the control group, which never rejects it. */
@@ -146,6 +149,10 @@ export class SpaceReclaimer {
     return this.#parts.account.limits.compactsWhenFull;
   }
 
+  #mayCompact(): boolean {
+    return this.#compacts() && !this.isSuspended();
+  }
+
   #followCompaction(): void {
     const { store, inMemory, onDisk } = this.#parts;
     const isCompacting = store.isCompacting();
@@ -160,7 +167,7 @@ export class SpaceReclaimer {
   /** Returns the limit that the history has outgrown, whether or not a write is waiting. */
   #exceededLimit(): Limit | null {
     const { store, alarms, inMemory, onDisk } = this.#parts;
-    if (!this.#compacts() || alarms.isActive(AlarmType.CORRUPT)) return null;
+    if (!this.#mayCompact() || alarms.isActive(AlarmType.CORRUPT)) return null;
     const limit = inMemory.isExceeded() ? "memory" : onDisk.isExceeded() ? "disk" : null;
     return store.revision() > store.compactRevision() ? limit : null;
   }
@@ -198,7 +205,7 @@ export class SpaceReclaimer {
     const compacts = this.#compacts();
     const hasAlarm = compacts && alarm.isActive();
     const isForeignAlarm = hasAlarm && this.#ownAlarm() === undefined;
-    const isBlocked = hasAlarm || (compacts && inMemory.isReliefExpected());
+    const isBlocked = hasAlarm || (this.#mayCompact() && inMemory.isReliefExpected());
     let releasedBytes = 0;
     waiting.settle((costBytes, call) => {
       if (isForeignAlarm) return errNoSpace;
@@ -240,7 +247,7 @@ export class SpaceReclaimer {
     const needsQuota = this.#compacts() && (owner !== undefined || waiting.count > 0);
     const limit = this.#exceededLimit();
     if (needsQuota && !account.fitsQuota(owner === undefined ? costBytes : this.#disarmBytes)) {
-      if (store.revision() > store.compactRevision()) this.#compact("quota");
+      if (this.#mayCompact() && store.revision() > store.compactRevision()) this.#compact("quota");
       else this.#onFullWithoutHistory(owner !== undefined);
     } else if (owner !== undefined) {
       this.#keptFraction = 1 / 2;
@@ -276,7 +283,7 @@ export class SpaceReclaimer {
   #onDisksFull(): void {
     const { disks, waiting } = this.#parts;
     if (this.#removesLeases(this.#finish)) return;
-    const worstState = this.#compacts() ? DiskState.needsCompaction : DiskState.freeing;
+    const worstState = this.#mayCompact() ? DiskState.needsCompaction : DiskState.freeing;
     const delayMs = disks.areReportsCurrent() ? 0 : REPORT_WAIT_MS;
     waiting.settle((bytes, call) =>
       disks.stateFor(bytes) < worstState && waiting.waitedMs(call) >= delayMs
@@ -284,7 +291,8 @@ export class SpaceReclaimer {
         : "wait",
     );
     const state = disks.stateFor(waiting.largestCostBytes());
-    if (waiting.count > 0 && state === DiskState.needsCompaction) this.#compact("disk");
+    if (waiting.count > 0 && state === DiskState.needsCompaction && !this.isSuspended())
+      this.#compact("disk");
     else this.#finish();
   }
 

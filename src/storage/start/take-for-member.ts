@@ -1,7 +1,9 @@
 /** Decides for how long a starting member waits for its data directory, and what it reports. */
-import { ENDPOINT_FILE, isOpened } from "../../base/embedding.ts";
+
+import { ENDPOINT_FILE, isOpened, TOOL_SUFFIX } from "../../base/embedding.ts";
 import { otherOwnerMessage } from "../../base/member-paths.ts";
 import { DiskError } from "../../io/index.ts";
+import { readTextFile } from "../layout/json-file.ts";
 import {
   type Conflict,
   type TakenDirectory,
@@ -79,10 +81,9 @@ export function takeForMember(
 function isHeldForTool({ disk, dataDirectory, embedding }: LockOptions): boolean {
   if (!isOpened(embedding)) return false;
   try {
-    const file = disk.open(`${dataDirectory}/${ENDPOINT_FILE}`, { readOnly: true });
-    const isEmpty = file.sizeBytes() === 0;
-    file.close();
-    return isEmpty;
+    const url = readTextFile(disk, `${dataDirectory}/${ENDPOINT_FILE}`).trim();
+    // Release 0.8.0 leaves the file empty.
+    return url === "" || url.endsWith(TOOL_SUFFIX);
   } catch {
     return false;
   }

@@ -52,9 +52,10 @@ describeLong("cairn ctl and an embedded store", () => {
 
   test("a closed store is saved, and restoring its copy leaves the open original alone", async () => {
     const store = await closedStore("original");
-    expect(existsSync(endpointPath(store))).toBe(false);
+    expect(await ctl(endpointOf(store), "get", "a")).toEqual(failure("no member listens"));
     expect((await ctl("./original", "snapshot", "save", "backup.db")).status).toBe(0);
-    expect([membersOf(store), existsSync(endpointPath(store))]).toEqual([[], false]);
+    expect(membersOf(store)).toEqual([]);
+    expect(await ctl(endpointOf(store), "get", "a")).toEqual(failure("no member listens"));
     await using kv = await open(store);
     await kv.put("a", "3");
     cpSync(store, join(project, "copy"), { recursive: true });
@@ -90,7 +91,7 @@ describeLong("cairn ctl and an embedded store", () => {
     const reader = watch.stdout.getReader();
     expect(Buffer.from((await reader.read()).value).toString()).toStartWith("PUT\na\n1\n");
     reader.releaseLock();
-    expect(endpointOf(store)).toBe("");
+    expect(await ctl(endpointOf(store), "get", "a")).toEqual(failure("no member listens"));
     const members = membersOf(store);
     const kv = await open(store, { history: "1h" });
     expect(String(await kv.get("a", { at: 2 }))).toBe("1");
@@ -101,6 +102,62 @@ describeLong("cairn ctl and an embedded store", () => {
     expect(await watch.exited).not.toBe(0);
   });
 
+  test.each(["closed", "left to a command"])(
+    "a full store that is %s is compacted only on request",
+    async (state) => {
+      const store = join(project, `full ${state}`);
+      const kv = await open(store, { timeout: "1m" });
+      for (let count = 0; count < 20; count++) await kv.put("a", "x".repeat(500_000));
+      await kv.put("b", "1");
+      await using watch = state === "closed" ? null : spawnCtl(store, "watch", "b", "--rev=1");
+      await watch?.stdout.getReader().read();
+      await kv.close();
+      const statusOf = async (...words) =>
+        (await ctl(store, "--command-timeout=1m", ...words)).status;
+      expect(await statusOf("config", "set", "quota-backend-bytes", "8MiB")).toBe(0);
+      expect((await ctl(store, "--command-timeout=1m", "put", "b", "2")).errors).toContain(
+        "database space exceeded",
+      );
+      expect(await statusOf("get", "a", "--rev=2", "--keys-only")).toBe(0);
+      expect(await statusOf("compaction", "--physical", "22")).toBe(0);
+      expect(await statusOf("put", "b", "2")).toBe(0);
+    },
+  );
+
+  test("a directory is read-only while its latest owner is one with an archive", async () => {
+    const store = await closedStore("archived");
+    const runWith = async (more) => (await startMember({ dataDir: store, ...more })).stop();
+    const archive = join(project, "archive");
+    await runWith({ archive });
+    for (const read of ["get a", "snapshot save archived.db", "endpoint health", "lease list"]) {
+      expect((await ctl(store, ...read.split(" "))).status, read).toBe(0);
+    }
+    const writes = [
+      "put a 3",
+      "del a",
+      "compaction 3",
+      "lease grant 9",
+      "lock a",
+      "role add a",
+      "move a b",
+      "restore --snapshot archived.db --yes",
+    ];
+    for (const write of writes) {
+      const { status, errors } = await ctl(store, ...write.split(" "));
+      expect([status, errors], write).toEqual([
+        1,
+        expect.stringContaining("last used with an archive"),
+      ]);
+    }
+    expect((await ctl(store, "get", "a")).output).toBe("a\n2\n");
+    await (await open(store)).close();
+    expect((await ctl(store, "put", "a", "3")).status).toBe(0);
+    await runWith({ archive });
+    expect((await ctl(store, "put", "a", "4")).status).toBe(1);
+    await runWith({});
+    expect((await ctl(store, "put", "a", "4")).status).toBe(0);
+  });
+
   test("a directory without a store of open is rejected, and nothing is created", async () => {
     mkdirSync(join(project, "empty"));
     await (await startMember({ dataDir: join(project, "server") })).stop();
@@ -108,6 +165,7 @@ describeLong("cairn ctl and an embedded store", () => {
     expect(await ctl("./empty", "put", "a", "1")).toEqual(failure("does not contain a store"));
     expect(await ctl("./server", "put", "a", "1")).toEqual(failure("not to open()"));
     expect((await ctl("./empty,127.0.0.1:1", "get", "a")).errors).toContain("the only endpoint");
+    expect((await ctl("s3://bucket/store", "get", "a")).errors).toContain("cairn archive");
     expect(existsSync(join(project, "missing"))).toBe(false);
     expect(readdirSync(join(project, "empty"))).toEqual([]);
     if (process.geteuid() !== 0) return;

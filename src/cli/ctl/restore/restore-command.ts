@@ -53,7 +53,12 @@ export const restoreCommand: Command<ControlContext> = {
     const moment = checkFlags(flags, context.clock.wallMs());
     // Loaded late, because it needs the code of the archive and the state machine.
     const { runRestore } = await import("./run-restore.ts");
-    await withSession(context, flags, (session) => runRestore(session, flags, moment));
+    await withSession(context, flags, (session) => {
+      // A restore is the only write that is sent over HTTP.
+      const { writeRejection } = session.client.options;
+      if (writeRejection !== undefined && !flags.flag("dry-run")) throw writeRejection;
+      return runRestore(session, flags, moment);
+    });
   },
 };
 
