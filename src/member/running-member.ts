@@ -56,8 +56,6 @@ export interface MemberHost {
    * the process at once. If `loss` is given, it calls `stopAfterArchiving` instead.
    */
   waiting?(loss?: Error): void;
-  /** Awaited by a member without data after it has checked its archive, and before it looks for a timeline. */
-  readonly beforeTakeover?: () => Promise<void>;
   /**
    * Ends the process or worker at once. Called after a failed write or sync: acknowledged data must
    * be on disk, so nothing may be acknowledged from then on. For a lack of space, the supervisor

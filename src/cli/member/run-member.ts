@@ -15,9 +15,9 @@ import type { RootLogger } from "../../io/bun/log/index.ts";
 import { hostLookups } from "../../io/dns/index.ts";
 import { DiskError } from "../../io/index.ts";
 import {
+  type ArchiveHost,
   type FindPeers,
   ListenerProblem,
-  type MemberHost,
   type RunningMember,
   recordArchiveUse,
   sendExitNotice,
@@ -67,7 +67,7 @@ export async function runMember(
   const guard = new DirectoryGuard(config, log, sharing?.files);
   const { owner } = guard;
   const onStop = (hasProgram && !sharing ? stopWithProgram : stopOnSignals)(log, owner);
-  const host: MemberHost = {
+  const host: ArchiveHost = {
     log,
     commandLine: [process.argv0, ...shownArguments(process.argv.slice(2), "public")],
     traceAttributes: process.env.OTEL_RESOURCE_ATTRIBUTES ?? "",

@@ -26,17 +26,22 @@ const IDLE_MS = 60_000;
 /** A restore then reads an hour with four requests. */
 const OBJECTS_PER_MERGE = 1000;
 
+export interface ArchiveHost extends MemberHost {
+  /** Awaited by a member without data after it has checked its archive, and before it looks for a timeline. */
+  readonly beforeTakeover?: () => Promise<void>;
+}
+
 /** The archive of one start. */
 export class MemberArchive {
   readonly #environment: Environment;
   readonly #config: Config;
   readonly #options: MemberOptions;
-  readonly #host: MemberHost;
+  readonly #host: ArchiveHost;
   #opened: OpenedArchive | undefined;
   #mayHaveBacklog = false;
   #start: ArchivedStart | undefined;
 
-  constructor(environment: Environment, options: MemberOptions, host: MemberHost) {
+  constructor(environment: Environment, options: MemberOptions, host: ArchiveHost) {
     this.#host = host;
     this.#environment = environment;
     this.#config = environment.config;

@@ -50,7 +50,7 @@ export interface Start {
   readonly options: MemberOptions;
   /** Whether the member must not start while the archive does not respond. */
   readonly needsArchive: boolean;
-  /** See `MemberHost`. */
+  /** See `ArchiveHost`. */
   readonly beforeTakeover?: (() => Promise<void>) | undefined;
 }
 

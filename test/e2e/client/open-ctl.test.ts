@@ -139,7 +139,7 @@ describeLong("cairn ctl and an embedded store", () => {
       "lease grant 9",
       "lock a",
       "role add a",
-      "move a b",
+      "move a b --yes",
       "restore --snapshot archived.db --yes",
     ];
     for (const write of writes) {
