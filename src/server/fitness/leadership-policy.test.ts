@@ -43,7 +43,7 @@ function setup(given) {
   return { policy, facts, clock, actions, meter, update };
 }
 
-const blocked = (reports) => ({ blocksWrites: true, reports });
+const blocked = (reports) => ({ blocksWrites: true, reports, matches: { 2: 5, 3: 5 } });
 
 test.each([
   ["is fit", {}, []],
