@@ -30,6 +30,7 @@ const BOUNDS = {
   "cannot-dial/follower": pausesUpTo(SECONDS_MAX),
   "shared-stall/leader": pausesUpTo(SHARED_STALL_SECONDS + SECONDS_MAX),
   "wrong-mtu/leader": pausesUpTo(SECONDS_MAX),
+  "quiet-wrong-mtu/follower": {},
   "killed/leader": pausesUpTo(SECONDS_MAX),
   "isolated/leader": pausesUpTo(SECONDS_MAX),
   "hung-disk/leader": pausesUpTo(SECONDS_MAX),

@@ -267,7 +267,13 @@ const TROUBLES: [string, Partial<ClusterFacts>, [check: string, what: RegExp, re
         ],
         downIds: [],
       },
-      [["members", /^m3 is running and accepts connections, but does not respond in time/, /CPU/]],
+      [
+        [
+          "members",
+          /^m3 is running .* not respond in time.*peers cannot connect to it: dial/,
+          /firewall.*CPU/,
+        ],
+      ],
     ],
     [
       "a member that repairs itself rejects its peers",
@@ -1014,4 +1020,14 @@ test.each([
   const findings = diagnose(cluster(report({ ...changes, failsWrites: true })));
   const faults = findings.filter(({ severity }) => severity === "fault");
   expect(faults.map((each) => each.what)).toEqual([expect.stringMatching(what)]);
+});
+
+test.each([
+  ["among working members", [{}, {}, { isDiskFull: true }], ["risk"]],
+  ["of a member that is behind", [{}, {}, { isDiskFull: true, isBehind: true }], ["fault"]],
+  ["of a quorum", [{}, { isDiskFull: true }, { isDiskFull: true }], ["fault", "fault"]],
+])("the severity of a full disk %s", (_, reports, severities) => {
+  const members = reports.map((each, at) => member(at + 1, { report: { ...REPORT, ...each } }));
+  const findings = CLUSTER_CHECKS.find(({ name }) => name === "room").look(cluster({ members }));
+  expect(findings.map(({ severity }) => severity)).toEqual(severities);
 });

@@ -1,7 +1,8 @@
 /** Checks the free space of the members' disks, and names what takes the rest. */
 import { byteSizeText } from "../../base/byte-size.ts";
 import { neededDiskBytes } from "../../base/disk-budget.ts";
-import type { ClusterFacts } from "./cluster-facts.ts";
+import type { ClusterFacts, MemberFacts } from "./cluster-facts.ts";
+import { isImpaired, quorumSize, voters } from "./connectivity.ts";
 import type { Finding } from "./finding.ts";
 import { type ClusterCheck, nameOf, reporting } from "./member-check.ts";
 import { type DiskReport, type MemberReport, UNKNOWN } from "./member-report.ts";
@@ -22,11 +23,19 @@ export const room: ClusterCheck = {
   name: "room",
   question: "Does every disk have enough free space?",
   look: (facts) =>
-    reporting(facts).flatMap((member) => [
-      ...inodeFindings(nameOf(member), member.report),
-      ...spaceFindings(nameOf(member), member.report, facts),
-    ]),
+    reporting(facts).flatMap((member) =>
+      [
+        ...inodeFindings(nameOf(member), member.report),
+        ...spaceFindings(nameOf(member), member.report, facts),
+      ].map((each): Finding => (stillServes(member, facts) ? { ...each, severity: "risk" } : each)),
+    ),
 };
+
+/** A full member continues on its reserve for as long as a quorum has room. */
+function stillServes(member: MemberFacts, facts: ClusterFacts): boolean {
+  const withRoom = voters(facts).filter(({ report }) => report !== null && !report.isDiskFull);
+  return withRoom.length >= quorumSize(facts) && !isImpaired(member, facts);
+}
 
 /** Returns whether a disk is full, or has less free space than the member should have. */
 export function lacksRoom(report: MemberReport): boolean {

@@ -25,7 +25,7 @@ const PAGE = "CairnNoFailureLeft";
 /** Share of the writes through a member that a busy machine may lose by itself. */
 const HARMLESS_SHARE = 0.1;
 const SELECTION =
-  "^(killed/follower|isolated/follower|cannot-dial/follower|wrong-mtu/(follower|all))";
+  "^(killed/follower|isolated/follower|cannot-dial/follower|wrong-mtu/(follower|all)|starts-firewalled)";
 
 const start = (size, options) =>
   ClusterProcesses.start({ command: cairnCommand("server"), size, ...options });
@@ -165,12 +165,13 @@ async function judge(fault, role, { victims, before, scrapes, puts, reports }) {
 
   // Clients send no writes to a member that takes no connections.
   const failsWrites = lost.flat().some((result) => !result.startsWith("No connection"));
-  // The disk check calls a disk broken that has only the member's own reserve left.
-  const isFlawless = failures.flat().length === 0 && fault !== "full-disk";
+  const isFlawless = failures.flat().length === 0;
   for (const { findings } of reports) {
     const isBroken = findings.some(({ severity }) => severity === "fault");
     if (failsWrites || lost.length > 1) expect(isBroken, seen).toBe(true);
     if (isFlawless) expect(isBroken, seen).toBe(false);
     if (lost.length > 0 && role !== "all") expect(findings[0].what, seen).toContain(victims[0]);
+    if (lost.length > 0 && fault.startsWith("starts-"))
+      expect(findings[0].remedy, seen).toMatch(/firewall|MTU/);
   }
 }

@@ -39,6 +39,8 @@ export interface Fault {
   readonly needs?: readonly Equipment[];
   /** Whether the members need flags with which they keep little log (`snapshotFlags`). */
   readonly needsShortLog?: boolean;
+  /** Whether the judge writes only rarely, and abandons one long lease. */
+  readonly isQuiet?: boolean;
   readonly isCairnOnly?: boolean;
   /** Returns whether this machine has the means for the fault. */
   isAvailable?(): boolean;
@@ -283,6 +285,42 @@ const LINK_FAULTS = {
   })),
 } satisfies Record<string, Fault>;
 
+/** The member starts while its link already has the fault. */
+function atStart(name: keyof typeof LINK_FAULTS): Fault {
+  const fault: Fault = LINK_FAULTS[name];
+  const inject: Fault["inject"] = async (cluster, victim, settings) => {
+    await victim.terminate();
+    const cure = await fault.inject(cluster, victim, settings);
+    cluster.restart(victim);
+    return cure;
+  };
+  const description = `The member is restarted while it has the fault ${name}.`;
+  return { description, roles: ["follower"], needs: fault.needs, inject };
+}
+
+const LINK_VARIANTS = {
+  "starts-firewalled": atStart("firewalled"),
+  "starts-unable-to-dial": atStart("cannot-dial"),
+  "starts-with-wrong-mtu": atStart("wrong-mtu"),
+  "quiet-wrong-mtu": {
+    description: "In a quiet cluster, a client retries a large put at a member with a wrong MTU.",
+    roles: ONE,
+    needs: ["hosts"],
+    isQuiet: true,
+    inject(cluster, victim, settings) {
+      const cure = LINK_FAULTS["wrong-mtu"].inject(cluster, victim, settings);
+      const request = { key: "/retried", value: "v".repeat(4000) };
+      const put = () =>
+        victim.client.unary(method("KV", "Put"), request, { timeoutMilliseconds: 5000 });
+      const timer = setInterval(put, 2000);
+      return () => {
+        clearInterval(timer);
+        return cure();
+      };
+    },
+  },
+} satisfies Record<string, Fault>;
+
 const DISK_FAULTS = {
   /** The strength is the delay in milliseconds. */
   "slow-disk": {
@@ -379,7 +417,13 @@ const CATCH_UP_FAULTS = {
   ),
 } satisfies Record<string, Fault>;
 
-const CATALOG = { ...PROCESS_FAULTS, ...LINK_FAULTS, ...DISK_FAULTS, ...CATCH_UP_FAULTS };
+const CATALOG = {
+  ...PROCESS_FAULTS,
+  ...LINK_FAULTS,
+  ...LINK_VARIANTS,
+  ...DISK_FAULTS,
+  ...CATCH_UP_FAULTS,
+};
 
 export type FaultName = keyof typeof CATALOG;
 export const FAULTS: Record<FaultName, Fault> = CATALOG;

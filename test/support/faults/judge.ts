@@ -38,8 +38,9 @@ export async function buildJudge(): Promise<string> {
 export async function startJudge(
   program: string,
   endpoints: readonly string[],
+  isQuiet = false,
 ): Promise<() => Promise<Report>> {
-  const child = Bun.spawn([program, ...endpoints], {
+  const child = Bun.spawn([program, `-quiet=${isQuiet}`, ...endpoints], {
     stdin: "pipe",
   });
   const reader = child.stdout.getReader();

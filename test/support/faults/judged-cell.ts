@@ -28,6 +28,8 @@ export interface CellResult extends Pick<Report, "figures" | "errors"> {
   readonly heldSeconds: readonly [number, number];
 }
 
+/** A quiet cell is held for longer, so that its long lease is due well before the end. */
+const QUIET_EXTRA_SECONDS = 40;
 const BEFORE_MS = 2000;
 /** The judge goes on for this long after all members are healthy again. */
 const AFTER_MS = 4000;
@@ -85,7 +87,8 @@ async function runCell(plan: CellPlan): Promise<CellResult> {
   });
 
   const endpoints = cluster.members.map(({ endpoint }) => endpoint);
-  const finish = await startJudge(plan.judge, endpoints);
+  const { isQuiet } = FAULTS[name];
+  const finish = await startJudge(plan.judge, endpoints, isQuiet);
   const startMs = performance.now();
   const seconds = () => Math.round((performance.now() - startMs) / 100) / 10;
   const cpuWaitPercent = watchCpuWait(cluster);
@@ -97,7 +100,7 @@ async function runCell(plan: CellPlan): Promise<CellResult> {
     await leader.client.unary(method("KV", "Put"), { key: "/load" }, { timeoutMilliseconds: 1000 });
   }
   const began = seconds();
-  await Bun.sleep(plan.holdSeconds * 1000);
+  await Bun.sleep((plan.holdSeconds + (isQuiet ? QUIET_EXTRA_SECONDS : 0)) * 1000);
   await fault.end();
   const ended = seconds();
   const unhealthyMembers = await awaitRecovery(cluster);

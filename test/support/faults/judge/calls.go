@@ -16,6 +16,8 @@ const (
 	smallBytes    = 16
 	// Several packets of an ordinary network.
 	largeBytes = 6000
+	// The pause between the writes of the quiet load, which exceeds a request timeout.
+	quietInterval = 10 * time.Second
 )
 
 // A write is an acknowledged put of a watched key.
@@ -40,25 +42,53 @@ type errorRecord struct {
 
 type call func(context.Context, *clientv3.Client) error
 
-func (j *judge) startCalls() {
-	activities := []struct {
-		kind      string
-		perSecond int
-		call      call
-		client    *clientv3.Client
-	}{
-		{"put", 5, j.put(smallKey, smallBytes), j.connect()},
-		{"largePut", 2, j.put(largeKey, largeBytes), j.connect()},
-		{"read", 2, j.read, j.connect()},
-		{"serializableRead", 1, j.readSerializable, j.connect()},
-		{"newWatch", 1, openWatch, j.connect()},
-		{"grant", 1, j.grantExpiring, j.connect()},
+type activity struct {
+	kind     string
+	interval time.Duration
+	call     call
+	client   *clientv3.Client
+}
+
+// startWrites returns the activities that write. The quiet load grants its only expiring lease at once.
+func (j *judge) startWrites() []activity {
+	if !*isQuiet {
+		return []activity{
+			{"put", time.Second / 5, j.put(smallKey, smallBytes), j.connect()},
+			{"largePut", time.Second / 2, j.put(largeKey, largeBytes), j.connect()},
+			{"grant", time.Second, j.grantExpiring, j.connect()},
+		}
 	}
+	client := j.connect()
+	for j.grantExpiring(j.running, client) != nil {
+		time.Sleep(retryDelay)
+	}
+	// With so few puts, the figures would otherwise depend on which member each of them meets.
+	putAnywhere := func(ctx context.Context, client *clientv3.Client) (err error) {
+		results := make(chan error, len(j.endpoints))
+		for range j.endpoints {
+			j.calls.Go(func() { results <- j.put(smallKey, smallBytes)(ctx, client) })
+		}
+		for range j.endpoints {
+			if err = <-results; err == nil {
+				break
+			}
+		}
+		return err
+	}
+	return []activity{{"put", quietInterval, putAnywhere, client}}
+}
+
+func (j *judge) startCalls() {
+	activities := append(j.startWrites(),
+		activity{"read", time.Second / 2, j.read, j.connect()},
+		activity{"serializableRead", time.Second, j.readSerializable, j.connect()},
+		activity{"newWatch", time.Second, openWatch, j.connect()},
+	)
 	j.locked(func() { j.start = time.Now() })
 	for _, each := range activities {
 		record := &callRecord{Failed: []float64{}}
 		j.kinds[each.kind] = record
-		j.every(time.Second/time.Duration(each.perSecond), func() {
+		j.every(each.interval, func() {
 			j.measure(each.kind, record, each.call, each.client)
 		})
 	}

@@ -11,6 +11,7 @@ import (
 const (
 	expiringPrefix  = "/judge/expiring/"
 	expiringSeconds = 3
+	longSeconds     = 25
 	heldSeconds     = 10
 )
 
@@ -101,8 +102,12 @@ func (j *judge) checkHolders() {
 }
 
 func (j *judge) grantExpiring(ctx context.Context, client *clientv3.Client) error {
-	lease := &expiringLease{earliest: time.Now().Add(expiringSeconds * time.Second)}
-	granted, err := client.Grant(ctx, expiringSeconds)
+	ttl := int64(expiringSeconds)
+	if *isQuiet {
+		ttl = longSeconds
+	}
+	lease := &expiringLease{earliest: time.Now().Add(time.Duration(ttl) * time.Second)}
+	granted, err := client.Grant(ctx, ttl)
 	if err != nil {
 		return err
 	}
@@ -133,7 +138,11 @@ func (j *judge) checkExpiring(response *clientv3.GetResponse, began time.Time) {
 }
 
 // overdue returns for how long a key outlived its lease, counting only the seconds in which the store took writes.
+// The quiet load has too few writes to tell, so all of its time counts.
 func (j *judge) overdue(lease *expiringLease) time.Duration {
+	if *isQuiet {
+		return max(0, lease.lastSeen.Sub(lease.latest))
+	}
 	served := map[time.Duration]bool{}
 	for _, each := range j.writes {
 		if each.acknowledged.After(lease.latest) && each.acknowledged.Before(lease.lastSeen) {

@@ -1,7 +1,7 @@
 // The judge uses a cluster as an application does, through etcd's own Go client with all endpoints, and reports what
 // went wrong for it. It knows nothing of the faults, and reads neither metrics nor logs nor a member's status.
 //
-//	judge ENDPOINT...
+//	judge [-quiet] ENDPOINT...
 //
 // It prints "ready" once it has a watch and a lease on every member. When its input ends, it prints its report as JSON.
 package main
@@ -9,6 +9,7 @@ package main
 import (
 	"context"
 	"encoding/json"
+	"flag"
 	"fmt"
 	"io"
 	"log"
@@ -48,10 +49,13 @@ type judge struct {
 	figures  map[string]float64
 }
 
+var isQuiet = flag.Bool("quiet", false, "write only rarely, and abandon one long lease")
+
 func main() {
+	flag.Parse()
 	running, stop := context.WithCancel(context.Background())
 	j := &judge{
-		endpoints: os.Args[1:],
+		endpoints: flag.Args(),
 		running:   running,
 		start:     time.Now(),
 		kinds:     map[string]*callRecord{},
