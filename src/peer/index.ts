@@ -9,6 +9,7 @@ export { type Dial, DialFailure, type Dialing, type PeerSocket } from "./connect
 export { hostField, parsePeerUrl } from "./connection/peer-url.ts";
 export type {
   Lane,
+  LinkRates,
   PeerAddress,
   PeerAnswer,
   PeerEvents,
@@ -20,6 +21,7 @@ export type {
 } from "./port.ts";
 export { downGraceMs } from "./transport/outage.ts";
 export { refuseUpgrade, type UpgradeRequest } from "./transport/peer-acceptor.ts";
+export { PROBE_BYTES_MAX } from "./transport/rate-probe.ts";
 export type { SocketPeerTransportOptions } from "./transport/socket-peer-transport.ts";
 export { SocketPeerTransport } from "./transport/socket-peer-transport.ts";
 export { PEER_PATH } from "./wire/hello.ts";

@@ -76,6 +76,11 @@ export interface PeerAnswer {
   readonly body: Uint8Array;
 }
 
+/** Bytes per millisecond to a member, and in the slower of both directions. */
+export type LinkRates = { readonly sendRate: number; readonly exchangeRate: number };
+/** The size applies to each direction, and the timeout also to the dial. */
+export type ProbePlan = { bytes: number; timeoutMs: number; done(rates: LinkRates): void };
+
 export interface PeerEvents {
   /** Gets the messages of one read, in order. There is at least one, and all come from the same member. */
   receive(messages: readonly Message[]): void;
@@ -142,6 +147,8 @@ export interface PeerTransport {
     done: (answer: PeerAnswer | null) => void,
     lane?: Lane,
   ): void;
+  /** Measures the link to a member on a new connection. It ends an unfinished probe of that link. */
+  probeRates?(to: bigint, plan: ProbePlan): void;
   /** The monotonic time in milliseconds at which the member was connected. NaN while it is not. */
   activeSinceMs(member: bigint): number;
   /** Returns the members of this cluster that have connected to this one, although `setPeers` has not named them. */

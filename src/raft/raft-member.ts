@@ -408,6 +408,14 @@ export class RaftMember {
     return role.kind === "leader" ? (role.progress.get(member)?.match ?? -1) : -1;
   }
 
+  /** Returns the number of other voters from which this leader has heard nothing for that many ticks. */
+  silentVoters(silenceTicks: number): number {
+    const { id, role, ticks, configuration } = this.#core;
+    if (role.kind !== "leader") return 0;
+    const isSilent = (voter: bigint) => ticks - role.progress.get(voter)!.heardTick >= silenceTicks;
+    return configuration.voters.filter((voter) => voter !== id && isSilent(voter)).length;
+  }
+
   /** Returns the whole state, for pages and logs. The getters are cheaper. */
   status(): RaftMemberStatus {
     return statusOf(this.#core);

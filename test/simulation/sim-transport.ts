@@ -21,6 +21,7 @@ import { SnapshotSending } from "./snapshot-sending.ts";
 
 /** Unreachable peers are reported at most so often. */
 const UNREACHABLE_INTERVAL_MS = 100;
+const PROBE_CHUNKS = 16;
 
 export class SimTransport implements PeerTransport {
   readonly process: SimProcess;
@@ -204,6 +205,38 @@ export class SimTransport implements PeerTransport {
     network
       .queue(this.name, receiver.name)
       .send(lane, name.length + copy.length, () => receiver.process.input(delayMs, arrive));
+  }
+
+  /** Like a snapshot, a probe has its own connection. */
+  probeRates(to: bigint, { bytes, timeoutMs, done }): void {
+    const { network, process } = this;
+    const peer = network.endpoint(to);
+    const transfer = (from, receiver, next) => {
+      const startMs = process.monotonicMs();
+      let [arrived, isOver] = [0, false];
+      const end = () => {
+        if (isOver || !this.isUp) return;
+        isOver = true;
+        next(arrived / Math.max(1, process.monotonicMs() - startMs), arrived >= bytes);
+      };
+      const onArrived = () => {
+        arrived += bytes / PROBE_CHUNKS;
+        if (arrived >= bytes) end();
+        else send();
+      };
+      const send = () => {
+        if (isOver || !peer || peer.process.isPaused || !network.isConnected(this, peer)) return;
+        const queue = network.queue(from.name, receiver.name);
+        queue.send("snapshot", bytes / PROBE_CHUNKS, () => process.input(1, onArrived));
+      };
+      process.setTimer(timeoutMs, end);
+      send();
+    };
+    transfer(this, peer, (sendRate, isComplete) => {
+      const finish = (rate) => done({ sendRate, exchangeRate: Math.min(sendRate, rate) });
+      if (isComplete) transfer(peer, this, finish);
+      else finish(sendRate);
+    });
   }
 
   activeSinceMs(member: bigint): number {

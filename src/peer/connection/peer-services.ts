@@ -91,6 +91,7 @@ export interface PeerServices {
   readonly memberId: bigint;
   /** The settings of this member. */
   readonly leaseSettings: LeaseSettings;
+  activeSinceMs(member: bigint): number;
   helloTo(member: bigint, channel: ChannelKind): Hello;
   /**
    * Tells raft, in a later turn, that messages to the member were lost. Several losses in one turn

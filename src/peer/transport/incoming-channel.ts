@@ -14,6 +14,7 @@ import type { PeerAnswer, PeerEvents } from "../port.ts";
 import { FRAME_REQUEST } from "../wire/frame.ts";
 import type { ChannelKind, Hello } from "../wire/hello.ts";
 import { readMessage } from "../wire/message-codec.ts";
+import { probeResponse } from "./rate-probe.ts";
 
 /** The status of an answer that comes from this layer, and not from the server. */
 const STATUS_TOO_MANY_REQUESTS = 429;
@@ -116,7 +117,8 @@ export class IncomingChannel implements ConnectionOwner {
   onClosed(reason: string): void {
     this.#count();
     // A member closes its probes and the spare attempts of a dial without using them.
-    if (this.#connection.receivedBytes > 0) this.#counters.receiveFailures++;
+    if (this.#connection.receivedBytes > 0 && this.kind !== "probe")
+      this.#counters.receiveFailures++;
     this.#services.options.logger.debug("lost the connection from a peer", {
       "peer-id": this.member.toString(16),
       error: reason,
@@ -139,6 +141,8 @@ export class IncomingChannel implements ConnectionOwner {
     this.#unanswered++;
     if (this.#unanswered > this.#services.options.limits.requestsMax) {
       respond({ status: STATUS_TOO_MANY_REQUESTS, body: EMPTY_BYTES });
+    } else if (this.kind === "probe") {
+      respond(probeResponse(name, !Number.isNaN(this.#services.activeSinceMs(this.member))));
     } else if (this.#connection.isOpen) {
       this.#events.request(this.member, name, body, respond);
     }

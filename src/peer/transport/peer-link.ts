@@ -9,7 +9,7 @@
 import type { Logger, Timer } from "../../io/index.ts";
 import { Backoff } from "../../io/index.ts";
 import type { Message } from "../../raft/index.ts";
-import { ChannelRace, type WonChannel } from "../connection/channel-race.ts";
+import { ChannelRace, type ChannelTarget, type WonChannel } from "../connection/channel-race.ts";
 import { ChannelFailure, type FailureKind } from "../connection/open-channel.ts";
 import {
   OutstandingRequests,
@@ -21,14 +21,15 @@ import { PeerCounters, type PeerStatistics } from "../connection/peer-counters.t
 import type { PeerServices } from "../connection/peer-services.ts";
 import { backoffMsMaxAfter } from "../connection/peer-services.ts";
 import type { DialProblem } from "../connection/peer-socket.ts";
-import type { Lane, PeerAnswer } from "../port.ts";
+import type { Lane, PeerAnswer, ProbePlan } from "../port.ts";
 import { FRAME_ANSWER } from "../wire/frame.ts";
-import { hasProposalTerms, hasUrgentChannel } from "../wire/hello.ts";
+import { type ChannelKind, hasProposalTerms, hasUrgentChannel } from "../wire/hello.ts";
 import { type LeaseSettings, leaseObstacle, NEVER_MET } from "../wire/lease-settings.ts";
 import { laneOf } from "../wire/message-codec.ts";
 import { DialProbe } from "./dial-probe.ts";
 import { Outage } from "./outage.ts";
 import { OutgoingChannels, type OutgoingChannelsOwner } from "./outgoing-channels.ts";
+import { startProbe } from "./rate-probe.ts";
 
 /** Most different reasons that are logged until the member is connected again. */
 const LOGGED_REASONS_MAX = 8;
@@ -56,6 +57,7 @@ export class PeerLink implements OutgoingChannelsOwner {
   #urlIndex = 0;
   #channels: OutgoingChannels | null = null;
   #dialing: ChannelRace | null = null;
+  #endRateProbe = (): void => {};
   #timer: Timer | null = null;
   /** Begins when a connection to or from the member is lost, and ends when this link reconnects. */
   #outage: Outage | null = null;
@@ -172,10 +174,18 @@ export class PeerLink implements OutgoingChannelsOwner {
   /** Updates `probe`. Older releases are not probed, because they would count that as a failed connection. */
   async probeDial(timeoutMs: number): Promise<void> {
     if (this.#channels === null || !hasUrgentChannel(this.#channels.protocol)) return;
-    const { member, urls } = this;
-    if (urls.length === 0) return;
-    const target = { member, channel: "urgent" as const, urls, firstUrlIndex: this.#urlIndex };
-    await this.probe.run(target, timeoutMs + DIAL_ROUND_TRIPS * (this.#roundTripMs || 0));
+    if (this.#urls.length === 0) return;
+    const dialMs = DIAL_ROUND_TRIPS * (this.#roundTripMs || 0);
+    await this.probe.run(this.#target("urgent"), timeoutMs + dialMs);
+  }
+
+  probeRates(plan: ProbePlan): void {
+    this.#endRateProbe();
+    this.#endRateProbe = startProbe(this.#services, this.#target("probe"), plan);
+  }
+
+  #target(channel: ChannelKind): ChannelTarget {
+    return { member: this.member, channel, urls: this.#urls, firstUrlIndex: this.#urlIndex };
   }
 
   /** Sets the URLs for the next dial. An open connection stays. */
@@ -236,6 +246,7 @@ export class PeerLink implements OutgoingChannelsOwner {
   /** Ends the link. Messages in the queue still leave. Waiting requests get no answer from here. */
   end(): void {
     this.#isEnded = true;
+    this.#endRateProbe();
     this.probe.reset();
     this.#timer?.cancel();
     this.#dialing?.cancel();
@@ -303,13 +314,7 @@ export class PeerLink implements OutgoingChannelsOwner {
   #dial(): void {
     if (this.#urls.length === 0) return;
     this.#dialedMs = this.#services.options.clock.monotonicMs();
-    const target = {
-      member: this.member,
-      channel: "messages" as const,
-      urls: this.#urls,
-      firstUrlIndex: this.#urlIndex,
-    };
-    this.#dialing = new ChannelRace(this.#services, target, (outcome) => {
+    this.#dialing = new ChannelRace(this.#services, this.#target("messages"), (outcome) => {
       this.#dialing = null;
       if (outcome instanceof ChannelFailure) this.#failed(outcome);
       else this.#opened(outcome);

@@ -29,10 +29,12 @@ import {
 import type { Dial, PeerSocket } from "../connection/peer-socket.ts";
 import type {
   Lane,
+  LinkRates,
   PeerAddress,
   PeerAnswer,
   PeerEvents,
   PeerTransport,
+  ProbePlan,
   SnapshotMessage,
   SnapshotSource,
 } from "../port.ts";
@@ -218,6 +220,13 @@ export class SocketPeerTransport implements PeerTransport, PeerServices, Accepto
     const link = this.#table.get(to);
     if (link?.request(name, body, deadlineMs, done, lane) === true) this.#armDeadlines();
     else this.#soon(() => done(null));
+  }
+
+  probeRates(to: bigint, plan: ProbePlan): void {
+    const link = this.#table.get(to);
+    const done = (rates: LinkRates): void => this.#soon(() => plan.done(rates));
+    if (link?.urls.length) link.probeRates({ ...plan, done });
+    else done({ sendRate: 0, exchangeRate: 0 });
   }
 
   activeSinceMs(member: bigint): number {

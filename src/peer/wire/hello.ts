@@ -36,7 +36,8 @@ const URGENT_CHANNEL_PROTOCOL = 4;
 /** The oldest server version that may be in one cluster with this one. */
 const MIN_CLUSTER_VERSION = "3.7.0";
 
-export type ChannelKind = "messages" | "urgent" | "snapshot";
+const CHANNEL_KINDS = ["messages", "urgent", "snapshot", "probe"] as const;
+export type ChannelKind = (typeof CHANNEL_KINDS)[number];
 
 export interface Hello {
   readonly clusterId: bigint;
@@ -183,10 +184,8 @@ export function parseHello(headers: ReadonlyMap<string, string>): Hello | string
   const protocol = smallNumber(text("cairn-protocol"));
   const protocolMin = smallNumber(text("cairn-protocol-min"));
   if (protocol === null || protocolMin === null) return "invalid Cairn-Protocol header";
-  const channel = text("cairn-channel");
-  if (channel !== "messages" && channel !== "urgent" && channel !== "snapshot") {
-    return "unknown Cairn-Channel";
-  }
+  const channel = CHANNEL_KINDS.find((kind) => kind === text("cairn-channel"));
+  if (channel === undefined) return "unknown Cairn-Channel";
   const serverVersion = text("x-server-version");
   const minClusterVersion = text("x-min-cluster-version");
   if (levelOf(serverVersion) === null) return "invalid X-Server-Version header";

@@ -44,12 +44,12 @@ export class FitnessMonitor {
   }
 
   current(): Fitness {
-    const { meter, reports, timeouts } = this.#parts;
-    return fitnessOf(meter.measurements(reports.all()), timeouts, this);
+    const { meter, timeouts } = this.#parts;
+    return fitnessOf(meter.measurements([]), timeouts, this);
   }
 
   tick(): void {
-    this.#parts.meter.tick();
+    this.#parts.meter.tick(this.cause === "link");
     this.#parts.reports.tick();
     const fitness = this.#update();
     this.#noteSync(fitness.isSyncStalled);

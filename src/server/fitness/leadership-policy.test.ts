@@ -3,8 +3,7 @@ import { silentLogger } from "../../io/index.ts";
 import { SimClock } from "../../io/testing/sim-clock.ts";
 import { LeadershipPolicy } from "./leadership-policy.ts";
 
-const FIT = { cause: null, blocksWrites: false, fruitlessHandovers: 0 };
-const AVAILABLE = { availableMs: 7000, stalledMs: 0 };
+const FIT = { cause: null };
 
 /** Member 1 leads, and has committed entry 5. Member 2 has the longer log, and no transfer ever succeeds. */
 function setup(given) {
@@ -32,6 +31,7 @@ function setup(given) {
     },
     timeouts: { electionTimeoutMs: 1000, requestTimeoutMs: 7000 },
     meter,
+    links: { advance: () => facts.handover ?? null },
     reports: { of: (id) => facts.reports[id] },
     disks: {
       isFullBesideQuorum: () => facts.full.includes(1),
@@ -43,7 +43,7 @@ function setup(given) {
   return { policy, facts, clock, actions, meter, update };
 }
 
-const blocked = (reports) => ({ blocksWrites: true, reports, matches: { 2: 5, 3: 5 } });
+const outdoneBy = (...successors) => ({ handover: { successors, count: 3 } });
 
 test.each([
   ["is fit", {}, []],
@@ -55,15 +55,12 @@ test.each([
   ["is full", { full: [1, 2] }, ["transfer 3"]],
   ["is full like all connected voters", { full: [1, 2], away: [3] }, []],
   ["cannot keep up", { cause: "disk" }, ["resign 2"]],
-  ["blocks writes", blocked({ 2: AVAILABLE, 3: AVAILABLE }), ["resign 2"]],
-  [
-    "blocks writes beside a busy voter",
-    blocked({ 2: { availableMs: 0 }, 3: AVAILABLE }),
-    ["resign 3"],
-  ],
+  ["has worse links than both voters", outdoneBy(2n, 3n), ["resign 2"]],
+  ["has worse links than one voter", outdoneBy(3n), ["resign 3"]],
+  ["cannot reach the better voter yet", { ...outdoneBy(3n), away: [3] }, []],
   [
     "blocks only the writes of one voter",
-    blocked({ 2: { ...AVAILABLE, stalledMs: 7000 }, 3: AVAILABLE }),
+    { ...outdoneBy(2n, 3n), reports: { 2: { stalledMs: 7000 } } },
     ["resign 3"],
   ],
 ])("what a member does that %s", (_, facts, expected) => {
@@ -73,9 +70,9 @@ test.each([
 });
 
 test("only a handover for stalled writes adds to the backoff", () => {
-  const { update, facts, meter } = setup({ cause: "disk", fruitlessHandovers: 2 });
+  const { update, facts, meter } = setup({ cause: "disk" });
   update();
-  Object.assign(facts, { cause: null, blocksWrites: true });
+  Object.assign(facts, { cause: null }, outdoneBy(2n));
   update();
   expect(meter.noteHandover.mock.calls).toEqual([[3]]);
 });

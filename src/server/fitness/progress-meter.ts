@@ -20,6 +20,9 @@ const OVERDUE_MS = 1000;
 /** Request timeouts without a lost write after which a series of losses has ended. */
 const LOSS_GAP_TIMEOUTS = 8;
 
+/** Election timeouts without a response after which a voter is silent. */
+const SILENT_ELECTIONS = 2;
+
 export interface ProgressMeterParts {
   readonly timeouts: Timeouts;
   readonly tickMs: number;
@@ -30,7 +33,9 @@ export interface ProgressMeterParts {
   readonly snapshots: { readonly offeredIndex: number; receivedBytes(): number };
   /** Returns the applied index that a peer has last reported, or 0. */
   readonly peerAppliedIndex: (peer: bigint) => number;
-  readonly isConnected: (peer: bigint) => boolean;
+  /** Returns the age of the connection to a peer, or NaN if there is none. */
+  readonly connectedMs: (peer: bigint) => number;
+  readonly totalBytes: () => { proposed: number; applied: number };
   readonly syncMs: () => number;
   /** Returns whether entries wait for room in the database's batch, in memory or on the disk. */
   readonly isFull: () => boolean;
@@ -40,11 +45,17 @@ export interface ProgressMeterParts {
 }
 
 export class ProgressMeter {
+  /** This member's part in the latest test of the links, which `LinkTest` fills in. */
+  test = { testId: 0, probeBytes: 0, sendRate: -1, exchangeRate: -1 };
+  silentCount = 0;
   readonly #parts: ProgressMeterParts;
   /** The counters as of the previous tick. */
   readonly #seen = { applied: 0, commit: 0, term: 0, writes: 0, losses: 0, snapshotBytes: 0 };
   /** The entry whose commit is being timed, or was timed last. */
   readonly #timed = { index: 0, waitingMs: 0, latestMs: 0 };
+  #totalBytes = { proposed: 0, applied: 0 };
+  readonly #rates = { proposed: 0, applied: 0 };
+  #failingMs = 0;
   #blockedMs = 0;
   #behindMs = 0;
   #disconnectedMs = 0;
@@ -63,13 +74,16 @@ export class ProgressMeter {
     this.#parts = parts;
   }
 
-  tick(): void {
+  /** `isCutOff` is true while the member rejects writes because of its link. */
+  tick(isCutOff: boolean): void {
     if (this.#parts.isRestoring()) this.noteLongWork();
     else this.#measureApply();
     this.#measureCommit();
     this.#measureLosses();
     this.#measureLeadership();
     this.#measureWrites();
+    this.#measureFailures(isCutOff);
+    this.#measureRates();
     this.#measureAvailability();
   }
 
@@ -84,7 +98,7 @@ export class ProgressMeter {
 
   /** Counts a step of a long entry or of a restore as progress, also for the writes that wait behind it. */
   noteLongWork(): void {
-    this.#blockedMs = this.#behindMs = this.#stalledMs = this.#sinceSuccessMs = 0;
+    this.#blockedMs = this.#behindMs = this.#stalledMs = this.#sinceSuccessMs = this.#failingMs = 0;
   }
 
   noteHandover(count: number): void {
@@ -95,6 +109,8 @@ export class ProgressMeter {
   report(): ProgressReport {
     const losses = this.#losses;
     return {
+      ...this.test,
+      voter: this.#parts.node.memberId,
       stalledMs: Math.max(
         this.#sinceOverdueMs === 0 ? this.#stalledMs : 0,
         this.#uncommittedMs >= OVERDUE_MS ? this.#uncommittedMs : 0,
@@ -104,6 +120,8 @@ export class ProgressMeter {
       availableMs: this.#availableMs,
       sinceHandoverMs: this.#sinceHandoverMs,
       handoverCount: this.#handoverCount,
+      failingMs: this.#failingMs,
+      proposedRate: this.#rates.proposed,
     };
   }
 
@@ -119,6 +137,8 @@ export class ProgressMeter {
       waitsFor: this.#waitsFor(),
       leadingMs: this.#leadingMs,
       voterCount: node.raft.configuration.voters.length,
+      silentCount: this.silentCount,
+      appliedRate: this.#rates.applied,
       own: this.report(),
       others,
     };
@@ -165,14 +185,17 @@ export class ProgressMeter {
   }
 
   #measureLeadership(): void {
-    const { node, isConnected, tickMs } = this.#parts;
+    const { node, connectedMs, tickMs, timeouts } = this.#parts;
     const seen = this.#seen;
     const isLeading = node.isLeader() && node.term() === seen.term;
     const isStuck = isLeading && node.commit() === seen.commit && seen.commit < node.lastIndex();
-    const isDisconnected = node.leader() !== 0n && !node.isLeader() && !isConnected(node.leader());
+    const isDisconnected =
+      node.leader() !== 0n && !node.isLeader() && !(connectedMs(node.leader()) >= 0);
     this.#leadingMs = isLeading ? this.#leadingMs + tickMs : 0;
     this.#uncommittedMs = isStuck ? this.#uncommittedMs + tickMs : 0;
     this.#disconnectedMs = isDisconnected ? this.#disconnectedMs + tickMs : 0;
+    const silenceMs = SILENT_ELECTIONS * timeouts.electionTimeoutMs;
+    this.silentCount = this.#leadingMs < silenceMs ? 0 : node.raft.silentVoters(silenceMs / tickMs);
     this.#sinceHandoverMs += tickMs;
     seen.term = node.term();
     seen.commit = node.commit();
@@ -207,11 +230,29 @@ export class ProgressMeter {
     this.#losses = { firstMs: this.#losses?.firstMs ?? 0, latestMs: 0 };
   }
 
+  /** A write has failed when it times out, or earlier if it is late and a connection has broken meanwhile. */
+  #measureFailures(isCutOff: boolean): void {
+    const { node, queue, connectedMs, tickMs, timeouts } = this.#parts;
+    const ageMs = Math.max(queue.oldestAgeMs(), this.#uncommittedMs);
+    const hasBroken = node.raft.configuration.voters.some((id) => connectedMs(id) < ageMs);
+    const hasFailed = isCutOff || ageMs + tickMs >= timeouts.requestTimeoutMs / (hasBroken ? 2 : 1);
+    this.#failingMs = hasFailed ? timeouts.requestTimeoutMs : Math.max(0, this.#failingMs - tickMs);
+  }
+
+  /** Updates the moving averages over a request timeout. */
+  #measureRates(): void {
+    const { totalBytes, tickMs, timeouts } = this.#parts;
+    const [before, now, rates] = [this.#totalBytes, totalBytes(), this.#rates];
+    for (const kind of ["proposed", "applied"] as const)
+      rates[kind] += (now[kind] - before[kind] - rates[kind] * tickMs) / timeouts.requestTimeoutMs;
+    this.#totalBytes = now;
+  }
+
   #measureAvailability(): void {
-    const { node, snapshots, isConnected, syncMs, isFull, isRepairing, timeouts } = this.#parts;
+    const { node, snapshots, connectedMs, syncMs, isFull, isRepairing, timeouts } = this.#parts;
     const { voters } = node.raft.configuration;
     const reachable = voters.filter(
-      (id) => id === node.memberId || (id !== node.leader() && isConnected(id)),
+      (id) => id === node.memberId || (id !== node.leader() && connectedMs(id) >= 0),
     );
     const isReceiving = snapshots.receivedBytes() > this.#seen.snapshotBytes;
     this.#seen.snapshotBytes = snapshots.receivedBytes();

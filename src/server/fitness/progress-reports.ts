@@ -5,8 +5,9 @@
 import type { Clock } from "../../io/index.ts";
 import type { PeerTransport } from "../../peer/index.ts";
 import type { RaftNode } from "../replication/raft-node.ts";
-import type { PeerRequests } from "../requests/peer-requests.ts";
-import { hasFailingWrites, type ProgressReport } from "./fitness.ts";
+import { type PeerRequests, STATUS_UNKNOWN_REQUEST } from "../requests/peer-requests.ts";
+import { hasFailingWrites, type ProgressReport, type Timeouts } from "./fitness.ts";
+import type { ProgressMeter } from "./progress-meter.ts";
 
 const REQUEST = "progress";
 /** The fields of a report, in the order in which they are sent. */
@@ -17,6 +18,12 @@ const FIELDS = [
   "availableMs",
   "sinceHandoverMs",
   "handoverCount",
+  "failingMs",
+  "proposedRate",
+  "testId",
+  "probeBytes",
+  "sendRate",
+  "exchangeRate",
 ] as const;
 const REPORT_BYTES = 8 * FIELDS.length;
 const INTERVAL_ELECTIONS = 0.5;
@@ -24,11 +31,11 @@ const AGE_ELECTIONS_MAX = 2;
 
 export interface ProgressReportsParts {
   readonly node: RaftNode;
-  readonly transport: Pick<PeerTransport, "request">;
+  readonly transport: Pick<PeerTransport, "request" | "probeRates">;
   readonly peerRequests: PeerRequests;
   readonly clock: Clock;
-  readonly electionTimeoutMs: number;
-  readonly ownReport: () => ProgressReport;
+  readonly timeouts: Timeouts;
+  readonly meter: ProgressMeter;
 }
 
 export class ProgressReports {
@@ -40,7 +47,7 @@ export class ProgressReports {
     this.#parts = parts;
     parts.peerRequests.register(REQUEST, (from, body, respond) => {
       this.#receive(from, body);
-      respond({ status: 0, body: encode(parts.ownReport()) });
+      respond({ status: 0, body: encode(parts.meter.report()) });
     });
   }
 
@@ -56,29 +63,30 @@ export class ProgressReports {
     return this.#parts.node.raft.configuration.voters.flatMap((voter) => this.of(voter) ?? []);
   }
 
-  /** A follower tells the leader of its failing writes, and a leader that knows of any asks all voters. */
+  /** A follower tells the leader of its failing writes. A leader that knows of any, or misses a voter, asks all. */
   tick(): void {
-    const { node, transport, clock, electionTimeoutMs, ownReport } = this.#parts;
-    const own = ownReport();
-    const isFailing =
-      hasFailingWrites(own) || (node.isLeader() && this.all().some(hasFailingWrites));
-    if (!isFailing || clock.monotonicMs() < this.#nextMs) return;
+    const { node, transport, clock, timeouts, meter } = this.#parts;
+    const [own, { electionTimeoutMs }] = [meter.report(), timeouts];
+    const isFailing = [own, ...(node.isLeader() ? this.all() : [])].some(hasFailingWrites);
+    if (!(isFailing || meter.silentCount > 0) || clock.monotonicMs() < this.#nextMs) return;
     this.#nextMs = clock.monotonicMs() + INTERVAL_ELECTIONS * electionTimeoutMs;
     const body = encode(own);
     for (const voter of node.raft.configuration.voters) {
       if (voter === node.memberId || !(node.isLeader() || voter === node.leader())) continue;
       transport.request(voter, REQUEST, body, AGE_ELECTIONS_MAX * electionTimeoutMs, (answer) => {
         if (answer?.status === 0) this.#receive(voter, answer.body);
+        if (answer?.status === STATUS_UNKNOWN_REQUEST) this.#receive(voter, new Uint8Array(0));
       });
     }
   }
 
   #receive(from: bigint, body: Uint8Array): void {
-    const { node, clock, electionTimeoutMs } = this.#parts;
-    if (body.length < REPORT_BYTES || !node.raft.configuration.voters.includes(from)) return;
+    const { node, clock, timeouts } = this.#parts;
+    if (!node.raft.configuration.voters.includes(from)) return;
     const view = new DataView(body.buffer, body.byteOffset);
-    const values = FIELDS.map((field, at) => [field, view.getFloat64(8 * at)]);
-    const untilMs = clock.monotonicMs() + AGE_ELECTIONS_MAX * electionTimeoutMs;
+    const read = (at: number): number => (at + 8 <= body.length ? view.getFloat64(at) : Number.NaN);
+    const values = [["voter", from], ...FIELDS.map((field, at) => [field, read(8 * at)])];
+    const untilMs = clock.monotonicMs() + AGE_ELECTIONS_MAX * timeouts.electionTimeoutMs;
     this.#received.set(from, { report: Object.fromEntries(values), untilMs });
   }
 }

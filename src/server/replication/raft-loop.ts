@@ -73,6 +73,7 @@ export interface RaftLoopOptions {
 }
 
 export class RaftLoop {
+  proposedBytes = 0;
   readonly #options: RaftLoopOptions;
   readonly #queue: ApplyQueue;
   readonly #held: HeldProposals;
@@ -176,6 +177,7 @@ export class RaftLoop {
    */
   propose(kind: number, data: Uint8Array): EtcdError | null {
     const { node } = this.#options;
+    this.proposedBytes += data.length;
     const mustWait = this.#awaitsEarlierTerm();
     if (!mustWait && node.isLeader() && this.#gathered.isWorthIt()) {
       this.#gathered.add(kind, data);

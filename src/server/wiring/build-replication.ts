@@ -2,6 +2,7 @@
 
 import { errNoLeader } from "../../api/index.ts";
 import { FitnessMonitor } from "../fitness/fitness-monitor.ts";
+import { LinkTest } from "../fitness/link-test.ts";
 import { ProgressMeter } from "../fitness/progress-meter.ts";
 import { ProgressReports } from "../fitness/progress-reports.ts";
 import { ApplyObserver } from "../replication/apply-observer.ts";
@@ -76,6 +77,7 @@ export function buildReplication(
     commit: (done) => committer.commit(done),
   });
   const timeouts = { electionTimeoutMs, requestTimeoutMs: timeoutMs };
+  let appliedBytes = 0;
   const meter = new ProgressMeter({
     timeouts,
     tickMs: options.heartbeatIntervalMs,
@@ -84,20 +86,16 @@ export function buildReplication(
     wal,
     snapshots: built.snapshotReceiver,
     peerAppliedIndex: (peer) => built.divergence.appliedIndexOf(peer),
-    isConnected: (peer) => !Number.isNaN(transport.activeSinceMs(peer)),
+    connectedMs: (peer) => Math.max(0, clock.monotonicMs() - transport.activeSinceMs(peer)),
+    totalBytes: () => ({ proposed: loop.proposedBytes, applied: appliedBytes }),
     syncMs: () => loop.diskStalledMs(),
     isFull: () => !committer.hasRoom() || backlog.isFull,
     isRestoring: () => restoreApplier.isWaiting,
     isRepairing: () => corruption.cause !== null,
   });
-  const reports = new ProgressReports({
-    node,
-    transport,
-    peerRequests: built.peerRequests,
-    clock,
-    electionTimeoutMs,
-    ownReport: () => meter.report(),
-  });
+  const exchange = { node, transport, peerRequests: built.peerRequests, clock, timeouts, meter };
+  const reports = new ProgressReports(exchange);
+  const links = new LinkTest(exchange, reports);
   const appliedIndex = (): number => node.appliedIndex();
   const fitness = new FitnessMonitor({ meter, reports, timeouts, clock, logger, appliedIndex });
   fitness.onStall(() => {
@@ -122,6 +120,7 @@ export function buildReplication(
       const isDone =
         restore === null ? applier.apply(entry, nowMs) : restoreApplier.apply(entry, restore);
       applying.isActive = false;
+      if (isDone) appliedBytes += entry.data.length;
       return isDone;
     },
     applyLimit: () =>
@@ -155,7 +154,7 @@ export function buildReplication(
 
   return {
     fitness,
-    progress: { meter, reports, timeouts },
+    progress: { meter, reports, links, timeouts },
     backlog,
     applyObserver,
     times,

@@ -54,8 +54,7 @@ export function buildServices(
     parts,
   );
   const isCorrupt = (): boolean => core.corruption.cause !== null;
-  const { meter, reports, timeouts } = core.progress;
-  const leadership = new LeadershipPolicy({ handOver, timeouts, meter, reports, disks, isCorrupt });
+  const leadership = new LeadershipPolicy({ ...core.progress, handOver, disks, isCorrupt });
   core.fitness.onTick((fitness) => leadership.update(fitness));
   const admin = buildAdminServices(options, core, upkeep, serving, handOver, disks, parts);
   const { settings, maintenance, memberAuth, health } = admin;

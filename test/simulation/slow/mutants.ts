@@ -57,8 +57,8 @@ const ROWS: readonly Row[] = [
     "bulkLeader",
     "no-progress",
     "server/fitness/leadership-policy.ts",
-    "else if (blocksWrites)",
-    "else if (false)",
+    "else if (handover &&",
+    "else if (false &&",
   ],
   [
     "a shared outage keeps a leader with a hung disk in office",
