@@ -176,8 +176,7 @@ longTest("a leader stays while the quorum needs the snapshot that it is sending"
   const { quiet, network, leader, followers, put, elections } = started(3, short);
   followers[0].kill();
   elections(10, () => put(leader, 20_000));
-  for (const { name } of [leader, followers[1]])
-    network.queue(name, followers[0].name).setBandwidth(5);
+  network.queue(leader.name, followers[0].name).setBandwidth(5);
   followers[0].flags = { "pre-vote": true };
   followers[0].start();
   quiet.until("the snapshot", () => network.counts.snapshots > 0);

@@ -23,17 +23,19 @@ export function situationOf(measured: Measurements, timeouts: Timeouts) {
     Math.min(leadingMs, BACKOFF_FACTOR_MAX * timeoutMs) + 2 * timeoutMs,
   );
   const sinceSuccessMs = Math.min(...reports.map((each) => each.sinceSuccessMs));
+  const candidates = others.filter((each) => each.availableMs >= timeoutMs);
   // Writes wait and none succeeds, although the followers could form a quorum.
   const isOutage =
     sinceSuccessMs >= timeoutMs &&
     reports.some((each) => each.stalledMs >= timeoutMs) &&
-    others.filter((each) => each.availableMs >= timeoutMs).length >= majorityOf(voterCount) &&
+    candidates.length >= majorityOf(voterCount) &&
     leadingMs >= backoffMs(handoversWithin(sinceSuccessMs), timeouts);
-  const candidates = others.filter((each) => each.availableMs > 0);
+  // A follower that is busy with a snapshot would hold up any leader. A silent one may only be cut off from here.
+  const hasOtherQuorum = candidates.length + silentCount >= majorityOf(voterCount);
   const hasOlderVoter = others.some((each) => Number.isNaN(each.testId));
   const hasHadTime = isOutage || leadingMs >= backoffMs(handovers - 2, timeouts);
   const failingCount = reports.filter((each) => each.failingMs > 0).length;
-  const mayResign = candidates.length > 0 && !hasOlderVoter && hasHadTime;
+  const mayResign = hasOtherQuorum && !hasOlderVoter && hasHadTime;
   const symptomCount = mayResign ? failingCount + silentCount + Number(isOutage) : 0;
   const load = failingCount > 0 ? reports.reduce((sum, each) => sum + each.proposedRate, 0) : 0;
   const tested = candidates.filter((each) => each.testId === own.testId && each.sendRate >= 0);

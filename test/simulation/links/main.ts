@@ -47,7 +47,7 @@ for (const name of positionals) {
   for (const each of cases.slice(0, count)) {
     const oldMembers = values["old-rule"] ? upTo(each.pattern.length) : [];
     const { outcome, old, violations } = judge({ ...each, oldMembers });
-    totals.cases++;
+    if (++totals.cases % 50 === 0) console.error(`${name}: ${totals.cases} cases have run`);
     totals.writes += successesOf(outcome);
     if (old) totals.writesByOldRule += successesOf(old);
     // Pending promises keep the members of a finished run in memory.
