@@ -120,9 +120,37 @@ describeInBrowser("the console in a browser", (browser) => {
     await see("Only the beginning of this value (1.0 MB) is shown.");
     await page.getByRole("link", { name: "Show all" }).click();
     await page.getByText("Only the beginning of this value").waitFor({ state: "detached" });
-    await page.locator(".value", { hasText: markup }).waitFor();
+    await page.locator(".value", { hasText: `${markup}long` }).waitFor();
+    expect(await page.locator(".value").count()).toBe(1);
     expect(await page.locator("main img, main script").count()).toBe(0);
     expect(problems).toEqual([]);
+  });
+
+  test("a key that is left before the next frame is not loaded any more", async () => {
+    await writeKeys(member.url, [
+      ["frames/abandoned", "1"],
+      ["frames/shown", "2"],
+    ]);
+    await open("/keys?prefix=frames/");
+    await page.getByRole("treeitem", { name: "shown" }).waitFor();
+    await page.evaluate(() => {
+      window.heldFrames = [];
+      window.requestAnimationFrame = (callback) => window.heldFrames.push(callback);
+    });
+    for (const name of ["abandoned", "shown"]) {
+      await page.getByRole("treeitem", { name }).click();
+      await page.locator("article", { hasText: name }).waitFor();
+    }
+    const requests = [];
+    const record = (request) => requests.push(request.url());
+    await page.evaluate(() => fetch("/version"));
+    page.on("request", record);
+    await page.evaluate(() => window.heldFrames.splice(0).map((callback) => callback()));
+    await page.evaluate(() => fetch("/version"));
+    page.off("request", record);
+    expect(requests.filter((url) => url.includes("abandoned"))).toEqual([]);
+    expect(await page.locator("article").count()).toBe(1);
+    await page.reload();
   });
 
   test("the keyboard leads to every key, and back", async () => {

@@ -1,5 +1,5 @@
 /** Shows changes below a prefix as they come, the newest first. */
-import { useEffect, useState } from "hono/jsx/dom";
+import { useLayoutEffect, useState } from "hono/jsx/dom";
 import type { JsonBytes } from "../../../api/answers/index.ts";
 import { Icon } from "../parts/icon.tsx";
 import { keyAddress, NameText } from "../parts/key-link.tsx";
@@ -24,7 +24,7 @@ export function Live({ prefix }: { readonly prefix: KeyName }) {
   const [seen, setSeen] = useState<readonly Seen[]>([]);
   const [problem, setProblem] = useState("");
   const { status, state } = useConnection();
-  useEffect(() => {
+  useLayoutEffect(() => {
     const end = new AbortController();
     watch(end.signal).catch((error: Error) => {
       if (!end.signal.aborted) setProblem(error.message);

@@ -1,4 +1,4 @@
-import { useSyncExternalStore } from "hono/jsx/dom";
+import { useLayoutEffect, useState } from "hono/jsx/dom";
 
 /** State outside of components, which are rendered again when it changes. */
 export interface Store<Value> {
@@ -22,5 +22,15 @@ export function createStore<Value>(initial: Value): Store<Value> {
     current = value;
     for (const listener of [...listeners]) listener();
   };
-  return { get, set, subscribe, use: () => useSyncExternalStore(subscribe, get) };
+  const use = (): Value => {
+    const [, setVersion] = useState(0);
+    const rendered = current;
+    useLayoutEffect(() => {
+      const render = (): void => setVersion((version) => version + 1);
+      if (current !== rendered) render();
+      return subscribe(render);
+    }, []);
+    return rendered;
+  };
+  return { get, set, subscribe, use };
 }

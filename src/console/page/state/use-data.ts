@@ -1,5 +1,5 @@
 /** Loads data for a view, and loads them again if they change. */
-import { useEffect, useState } from "hono/jsx/dom";
+import { useLayoutEffect, useState } from "hono/jsx/dom";
 import { Problem, serializableReads } from "./requests.ts";
 import { useSession } from "./session.ts";
 
@@ -24,7 +24,7 @@ export function useData<Data>(
   const { token } = useSession();
   const isSerializable = serializableReads.use();
   const [state, setState] = useState<{ of?: string; data?: Data; problem?: Problem }>({});
-  useEffect(() => {
+  useLayoutEffect(() => {
     const end = new AbortController();
     const { signal } = end;
     let timer = 0;

@@ -1,5 +1,5 @@
 /** Downloads a key or a prefix as a file. The download starts only once all keys have been read. */
-import { useEffect, useState } from "hono/jsx/dom";
+import { useLayoutEffect, useState } from "hono/jsx/dom";
 import { byteSizeText } from "../../../base/byte-size.ts";
 import { exportKeys, type Selection } from "../../../transfer/index.ts";
 import { useAction } from "../parts/action.ts";
@@ -45,7 +45,7 @@ export function ExportDialog({ from, onClose }: ExportDialogProps) {
     signal.addEventListener("abort", () => URL.revokeObjectURL(url));
     setFile({ url, bytes: blob.size, revision });
   });
-  useEffect(() => void run(), []);
+  useLayoutEffect(() => void run(), []);
   const words = textOfName(source).match(/[\p{L}\p{N}]+/gu) ?? ["keys"];
   const fileName = `${words.join("-").slice(0, FILE_NAME_LENGTH_MAX)}-${file?.revision}.ndjson`;
   return (

@@ -1,9 +1,9 @@
-import { useEffect, useRef } from "hono/jsx/dom";
+import { useLayoutEffect, useRef } from "hono/jsx/dom";
 
 /** Returns a function that aborts the previous signal and returns a new one. Unmounting aborts the last signal. */
 export function useAbort(): () => AbortSignal {
   const controller = useRef<AbortController>(null);
-  useEffect(() => () => controller.current?.abort(), []);
+  useLayoutEffect(() => () => controller.current?.abort(), []);
   return () => {
     controller.current?.abort();
     controller.current = new AbortController();
