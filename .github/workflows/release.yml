@@ -37,17 +37,16 @@ jobs:
           path: dist/release
           retention-days: 1
       - name: Pack the npm packages
-        if: vars.PUBLISH_NPM == 'true'
         run: |
           npm pkg set repository.type=git "repository.url=git+$GITHUB_SERVER_URL/$GITHUB_REPOSITORY.git" publishConfig.access=public
           mkdir dist/npm
           npm pack --pack-destination dist/npm
       - uses: actions/upload-artifact@v4
-        if: vars.PUBLISH_NPM == 'true'
         with:
           name: npm
           path: dist/npm
-          retention-days: 1
+          # A maintainer publishes the first release from these files (docs/internals/releases.md).
+          retention-days: 30
 
   # Only the following jobs can sign and publish, and they run none of the project's code or dependencies.
   publish:
@@ -117,11 +116,7 @@ jobs:
           name: npm
       # The main package comes last, because it depends on the others. A repeated job skips what it has published.
       - name: Publish the npm packages
-        env:
-          NPM_TOKEN: ${{ secrets.NPM_TOKEN }}
         run: |
-          registry=$(npm config get registry)
-          [ -z "$NPM_TOKEN" ] || echo "${registry#*:}:_authToken=\${NPM_TOKEN}" > ~/.npmrc
           version=${GITHUB_REF_NAME#v}
           for file in ./cairn-kv-[a-z]*.tgz "./cairn-kv-$version.tgz"; do
             name=$(tar -xOf "$file" package/package.json | jq -r .name)
