@@ -48,8 +48,6 @@ export interface BucketWriter extends BucketReader {
   /** Creates a bucket, whose name must be free. */
   createBucket(name: Uint8Array): BucketWriter;
   createBucketIfMissing(name: Uint8Array): BucketWriter;
-  /** Deletes an existing bucket with everything in it. */
-  deleteBucket(name: Uint8Array): void;
   setSequence(sequence: number): void;
 }
 

@@ -102,8 +102,13 @@ test("SnapshotReader copies the state of its transaction while later ones go on"
     const write = tree.beginWrite();
     const outer = write.root().bucket(utf8("outer"))!;
     for (let n = 0; n < 40; n++) outer.put(utf8(`later ${round} ${n}`), new Uint8Array(100));
-    if (round === 3) write.root().deleteBucket(utf8("outer"));
-    if (round === 3) write.root().createBucket(utf8("outer"));
+    if (round === 3) {
+      const keys = [];
+      const cursor = outer.cursor();
+      for (let more = cursor.first(); more; more = cursor.next())
+        if (!cursor.isBucket()) keys.push(cursor.key().slice());
+      for (const key of keys) outer.delete(key);
+    }
     write.commitNow();
   }
   expect(snapshot.remainingBytes).toBe(0);

@@ -6,10 +6,7 @@ import { withBudget } from "../io/testing/with-budget.ts";
 import { TreeCheck } from "./check.ts";
 import { TailMove } from "./move-tail.ts";
 import { TreeScrub } from "./scrub.ts";
-import { branch, bucketEntry, builtFile, builtTree, leaf } from "./testing/built-pages.ts";
-import { removeChecksums } from "./testing/edit-pages.ts";
-import { MemoryFile } from "./testing/memory-file.ts";
-import { TreeFile } from "./tree-file.ts";
+import { branch, bucketEntry, builtTree, leaf } from "./testing/built-pages.ts";
 import { walkTree } from "./tree-walk.ts";
 
 const keyOf = (n) => `k${100 + n}`;
@@ -247,7 +244,7 @@ test.each([
   );
 });
 
-test("a move continues with the next bucket if its own was deleted, and passes an empty root", () => {
+test("a move continues with the next bucket, and passes an empty root", () => {
   const write = builtTree([
     leaf(bucketEntry("a", leaf()), bucketEntry("b", 4), bucketEntry("c", 5)),
     leaf(sized(0, 500)),
@@ -255,7 +252,6 @@ test("a move continues with the next bucket if its own was deleted, and passes a
   ]).beginWrite();
   const move = new TailMove(4);
   withBudget(0, () => move.step(write));
-  write.root().deleteBucket(utf8("a"));
   expect(withBudget(400, () => move.step(write))).toBe(true);
   write.plan();
   expect(write.dropped).toEqual([4, 3, 2]);
@@ -343,35 +339,6 @@ test("a scrub pauses in several buckets, and continues if its bucket has become 
     layoutAfter(tree, 0.5, (root) => root.bucket(utf8("a")).sweep(EMPTY_BYTES, 9, () => "remove"));
   expect([() => {}, empty].map(pagesVisited)).toEqual([7, 6]);
 });
-
-test.each(["committed", "pending"])(
-  "a scrub continues if the deletion of its bucket is %s",
-  (state) => {
-    const content = builtFile([
-      leaf(bucketEntry("a", 4), bucketEntry("b", 8)),
-      branch({ a: 5, b: 6 }),
-      leaf("a"),
-      leaf(bucketEntry("b", 7)),
-      leaf("nested"),
-      leaf(),
-    ]).content();
-    removeChecksums(content);
-    const tree = TreeFile.open(new MemoryFile(content), { pageCacheBytes: 0 });
-    const pass = new TreeScrub(tree.beginAudit());
-    let write = tree.beginWrite();
-    const step = () => withBudget(0, () => pass.step(tree.beginRead(), () => write));
-    step();
-    write.root().deleteBucket(utf8("a"));
-    if (state === "committed") {
-      write.commitNow();
-      write = tree.beginWrite();
-    }
-    while (!step());
-    write.commitNow();
-    const check = new TreeCheck(tree.beginRead());
-    expect([check.run(), check.hasAllChecksums]).toEqual([[], true]);
-  },
-);
 
 test("a run that is nine tenths full is not extended, although a longer one would be fuller", () => {
   const fill = (root) => {

@@ -43,7 +43,6 @@ const OPERATIONS = {
   openToWrite: (tree, key) => writer(tree).bucket(key),
   put: committing((root, key) => root.put(key, key)),
   delete: committing((root, key) => root.delete(key)),
-  deleteBucket: committing((root, key) => root.deleteBucket(key)),
   sweep: committing((root, key) => root.sweep(key, 9, () => "remove")),
   record: (tree, key) => writer(tree).recordChecksum(key, 99, 1),
   move: (tree) => new TailMove(99).step(tree.beginWrite()),
@@ -115,16 +114,9 @@ describe.each([
     "b",
     "walk copy",
   ],
-  ["page 4: is both in use and free, or used twice", SELF_CONTAINING, "b", "deleteBucket"],
   ["page 4: is the root of two buckets", SELF_CONTAINING, "b", "compact"],
   ["page 4: used more than once", SELF_CONTAINING, "b", "copy"],
   ["page 4: is part of a loop", SELF_CONTAINING, "b", "walk"],
-  [
-    "page 4: is the root of a tree with a bucket that cannot be found by its name",
-    HIDDEN_BUCKET,
-    "b",
-    "deleteBucket",
-  ],
   ["page 3: refers to a bucket that cannot be found by its name", HIDDEN_BUCKET, "b", "compact"],
   ["page 3: keys 0 and 1 are out of order", [leaf("m", "b")], "b", "get put walk copy"],
   [
@@ -247,22 +239,6 @@ test.each(["get", "seek", "put", "delete", "sweep", "record", "move"])(
     expect(run(49)).toThrow("is part of a loop");
   },
 );
-
-test.each([
-  ["is the root of a bucket nested too deep", 514, (child) => leaf(bucketEntry("b", child))],
-  [
-    "is part of a loop",
-    49,
-    (child) => (child === 4 ? leaf(bucketEntry("b", child)) : branch({ b: child })),
-  ],
-])("a deletion ends at a page that %s", (reason, depth, parentOf) => {
-  const run = (length) => () =>
-    writer(
-      builtTree([...Array.from({ length }, (_, i) => parentOf(4 + i)), leaf("b")]),
-    ).deleteBucket(utf8("b"));
-  expect(run(depth - 1)).not.toThrow();
-  expect(run(depth)).toThrow(reason);
-});
 
 test("an error of the disk during the walk is no finding of the check", () => {
   const { file, meta } = builtTree([leaf()]).beginRead();

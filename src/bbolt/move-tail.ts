@@ -31,7 +31,6 @@ export class TailMove {
   step(write: WriteTransaction): boolean {
     while (!this.#isDone) {
       const root = write.tree;
-      // The bucket may have been deleted since the last step.
       const bucket = this.#bucket === null ? root : root.bucket(this.#bucket);
       this.#from = bucket?.moveFrom(this.#firstPageId, this.#from) ?? null;
       if (this.#from === null) this.#nextBucket(write);

@@ -27,7 +27,7 @@ function change(tree: TreeFile, random: SeededRandom): void {
     if (isPut) bucket.put(key(n), new Uint8Array(random.pick([10, 10, 2000])));
     else bucket.delete(key(n));
   }
-  if (random.chance(0.02)) write.root().deleteBucket(name);
+  if (random.chance(0.02)) bucket.sweep(new Uint8Array(0), 1e6, () => "remove");
   if (random.chance(0.2)) write.makeProvisional();
   write.commitNow();
 }

@@ -76,7 +76,7 @@ function writeHistory(tree: TreeFile, pageBytes: number): void {
     key.put(revisionKey(++revision), new Uint8Array(3 * pageBytes + 11).fill(round));
     for (let main = first - 1000; main < first; main++) key.delete(revisionKey(main));
     for (let n = 0; n < 30; n++) root.bucket(utf8("lease"))!.put(utf8(`${round} ${n}`), utf8("x"));
-    if (round === 8) root.deleteBucket(utf8("lease"));
+    if (round === 8) root.bucket(utf8("lease"))!.sweep(new Uint8Array(0), 1e6, () => "remove");
     write.commitNow();
   }
 }

@@ -173,9 +173,8 @@ test("TreeFile refuses a second writer, use after the end and mixing buckets wit
   const bucket = write.root().createBucket(name);
   expect(() => write.root().createBucket(name)).toThrow("free");
   expect(() => write.root().put(name, utf8("v"))).toThrow("mix");
-  expect(() => write.root().delete(name)).toThrow("deleteBucket");
+  expect(() => write.root().delete(name)).toThrow("never deleted");
   expect(() => bucket.put(utf8(""), utf8("v"))).toThrow("key");
-  expect(() => write.root().deleteBucket(utf8("none"))).toThrow("exists");
   write.commitNow();
   expect(() => bucket.put(utf8("k"), utf8("v"))).toThrow("takes changes");
   expect(() => write.rollback()).toThrow("open writer");

@@ -14,7 +14,6 @@ type Action =
   | { kind: "deleteAppended"; path: number[]; back: number; count: number }
   | { kind: "sweep"; path: number[]; from: number; keeps: number; stop: number; atOnce: number }
   | { kind: "createBucket"; path: number[]; name: number }
-  | { kind: "deleteBucket"; path: number[]; name: number }
   | { kind: "setSequence"; path: number[]; sequence: number }
   | { kind: "commit" }
   | { kind: "beginCommit" }
@@ -65,10 +64,6 @@ const actions: fc.Arbitrary<Action> = fc.oneof(
   {
     weight: 3,
     arbitrary: fc.record({ kind: fc.constant("createBucket" as const), path, name: fc.nat(2) }),
-  },
-  {
-    weight: 1,
-    arbitrary: fc.record({ kind: fc.constant("deleteBucket" as const), path, name: fc.nat(2) }),
   },
   {
     weight: 1,
@@ -164,7 +159,6 @@ class Twin {
       case "deleteAppended":
       case "sweep":
       case "createBucket":
-      case "deleteBucket":
       case "setSequence":
         this.#change(action);
         return;
@@ -262,10 +256,6 @@ class Twin {
       bucket.createBucketIfMissing(nameOf(action.name));
       const name = bytesToHex(nameOf(action.name));
       if (!model.buckets.has(name)) model.buckets.set(name, new BucketModel());
-    } else if (action.kind === "deleteBucket") {
-      if (model.buckets.delete(bytesToHex(nameOf(action.name)))) {
-        bucket.deleteBucket(nameOf(action.name));
-      }
     } else if (action.kind === "sweep") {
       sweep(bucket, model, action);
     } else if (action.kind === "append") {

@@ -44,12 +44,6 @@ export interface WriterStore extends PassingPages, PageSpace {
 export type CommitStage = "rebalance" | "spill" | "write";
 
 const VALUE_BYTES_MAX = 0x7ffffffe;
-const LOST_BUCKET = "is the root of a tree with a bucket that cannot be found by its name";
-const TOO_DEEP = "is the root of a bucket nested too deep";
-/**
- * Greatest depth of buckets within buckets. A deeper one is taken for damage when it is deleted.
- */
-const BUCKET_DEPTH_MAX = 512;
 const DEFAULT_FILL_PERCENT = 0.5;
 /** Cost of showing one entry to the judge of a sweep. */
 const SWEPT_ENTRY_UNITS = 0.5;
@@ -124,7 +118,7 @@ export class TreeWriter implements BucketWriter, TreeView {
     const present = this.#leafOf(key);
     const found = present.search(key);
     if (found < 0) return false;
-    assert(!present.isBucket(found), "a bucket is deleted by deleteBucket");
+    assert(!present.isBucket(found), "a bucket is never deleted");
     this.#remove(key);
     return true;
   }
@@ -170,15 +164,6 @@ export class TreeWriter implements BucketWriter, TreeView {
 
   createBucketIfMissing(name: Uint8Array): TreeWriter {
     return this.bucket(name) ?? this.createBucket(name);
-  }
-
-  deleteBucket(name: Uint8Array): void {
-    this.#store.assertWritable();
-    const bucket = this.bucket(name);
-    assert(bucket !== undefined, "a bucket to delete exists");
-    bucket.#freeAll(0);
-    this.#buckets.delete(bytesToHex(name));
-    this.#remove(name);
   }
 
   rootUnit(): Unit {
@@ -436,34 +421,5 @@ export class TreeWriter implements BucketWriter, TreeView {
       unit = this.childUnit(unit, found >= 0 ? found : Math.max(~found - 1, 0));
     }
     return unit;
-  }
-
-  /** Frees every page of the bucket and of the buckets in it. */
-  #freeAll(depth: number): void {
-    if (depth > BUCKET_DEPTH_MAX) throw this.damage(this.rootUnit().pageId, TOO_DEEP);
-    const names: Uint8Array[] = [];
-    const cursor = this.cursor();
-    for (let more = cursor.first(); more; more = cursor.next()) {
-      if (cursor.isBucket()) names.push(cursor.key());
-    }
-    // The bucket's own pages come first, so that a bucket that contains itself is found by freeing
-    // them twice.
-    this.#freeUnit(this.rootUnit(), 0);
-    for (const name of names) {
-      const bucket = this.bucket(name);
-      // The walk found the bucket, but its key did not: the order of pages is wrong.
-      if (bucket === undefined) throw this.damage(this.rootUnit().pageId, LOST_BUCKET);
-      bucket.#freeAll(depth + 1);
-    }
-    this.#buckets.clear();
-  }
-
-  #freeUnit(unit: Unit, depth: number): void {
-    if (depth >= DEPTH_MAX) throw this.damage(unit.pageId, "is part of a loop");
-    // The page itself comes first. Freeing a page twice is an error, which ends a walk through a
-    // loop of pages.
-    if (unit.pageCount > 0) this.#store.free(unit.pageId, unit.pageCount);
-    if (unit.isLeaf) return;
-    for (let i = 0; i < unit.count; i++) this.#freeUnit(this.childUnit(unit, i), depth + 1);
   }
 }

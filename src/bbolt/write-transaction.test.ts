@@ -91,7 +91,6 @@ test.each([
   "delete",
   "sweep",
   "createBucket",
-  "deleteBucket",
   "setSequence",
   "rewritePath",
   "recordChecksum",
@@ -147,28 +146,19 @@ test("a lost write of the meta page is noticed", () => {
 test.each([
   ["inline", [leaf(bucketEntry("b", leaf("k")))]],
   ["with pages", [leaf(bucketEntry("b", 4)), leaf("k")]],
-])(
-  "a bucket (%s) keeps its entries if only its sequence changes, and none if it is recreated",
-  (_, nodes) => {
-    const tree = builtTree(nodes);
-    const name = utf8("b");
-    const after = (change) => {
-      const write = tree.beginWrite();
-      change(write.root());
-      write.commitNow();
-      expectAccounted(tree);
-      const bucket = tree.beginRead().root().bucket(name);
-      return bucket && [bucket.sequence(), bucket.get(KEY)];
-    };
-    expect(after((root) => root.bucket(name).setSequence(7))).toEqual([7, utf8("v")]);
-    expect(
-      after((root) => {
-        root.deleteBucket(name);
-        root.createBucketIfMissing(name);
-      }),
-    ).toEqual([0, undefined]);
-  },
-);
+])("a bucket (%s) keeps its entries if only its sequence changes", (_, nodes) => {
+  const tree = builtTree(nodes);
+  const name = utf8("b");
+  const after = (change) => {
+    const write = tree.beginWrite();
+    change(write.root());
+    write.commitNow();
+    expectAccounted(tree);
+    const bucket = tree.beginRead().root().bucket(name);
+    return bucket && [bucket.sequence(), bucket.get(KEY)];
+  };
+  expect(after((root) => root.bucket(name).setSequence(7))).toEqual([7, utf8("v")]);
+});
 
 test.each([
   [16_382, false],

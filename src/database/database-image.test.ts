@@ -1,7 +1,7 @@
 import { expect, spyOn, test } from "bun:test";
 import { budget, runSteps } from "../base/budget.ts";
 import { utf8, utf8Text } from "../base/bytes.ts";
-import { TreeDamage, TreeFile } from "../bbolt/index.ts";
+import { TreeDamage } from "../bbolt/index.ts";
 import { FaultDisk } from "../io/testing/fault-disk.ts";
 import { watchOpenFiles } from "../io/testing/open-files.ts";
 import { Database } from "./database.ts";
@@ -9,6 +9,7 @@ import { DatabaseDamage, isCorruption } from "./database-damage.ts";
 import { DatabaseImage, findCorruption } from "./database-image.ts";
 import { revisionKeyMain } from "./revision-key.ts";
 import { openTestDatabase } from "./testing/open-test-database.ts";
+import { withoutAlarms } from "./testing/without-alarms.ts";
 
 const LABEL = new Uint8Array(16).fill(5);
 
@@ -45,14 +46,6 @@ test("an image shows the state of a file without changing it", () => {
     operationCount,
   ]);
 });
-
-function withoutAlarms(disk) {
-  const tree = TreeFile.open(disk.open("db"), { pageCacheBytes: 0 });
-  const write = tree.beginWrite();
-  write.root().deleteBucket(utf8("alarm"));
-  write.commitNow();
-  tree.close();
-}
 
 test.each([
   [/no such file/, (disk) => disk.remove("db")],

@@ -11,6 +11,7 @@ import { DatabaseDamage } from "./database-damage.ts";
 import { LONG_ROW_BYTES } from "./revision-buffer.ts";
 import { uint64Bytes } from "./revision-key.ts";
 import { openTestDatabase } from "./testing/open-test-database.ts";
+import { withoutAlarms } from "./testing/without-alarms.ts";
 
 function setup() {
   const disk = new FaultDisk();
@@ -404,9 +405,7 @@ test("a snapshot does not read the leaves of the key bucket a second time for it
 test("a file that lacks one of the buckets gets it when it is opened", () => {
   const { disk, database } = setup();
   database.close();
-  const write = TreeFile.open(disk.open("db"), { pageCacheBytes: 0 }).beginWrite();
-  write.root().deleteBucket(utf8("alarm"));
-  write.commitNow();
+  withoutAlarms(disk);
   expect(openTestDatabase(disk).cursor("alarm").first()).toBe(false);
 });
 
