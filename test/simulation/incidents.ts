@@ -204,6 +204,7 @@ export const incidents: readonly Incident[] = [
   {
     number: 12,
     name: "19179 a lone delete is ignored when the index is rebuilt",
+    test: { file: "src/mvcc/incidents.test.ts", name: "etcd#19179" },
     edits: [
       {
         file: "mvcc/restore.ts",

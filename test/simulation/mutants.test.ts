@@ -3,6 +3,7 @@
 import { expect, test } from "bun:test";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
+import { raftMutants } from "../../src/raft/testing/mutants.ts";
 import { repositoryDirectory } from "../support/reference.ts";
 import { archiveMutants } from "./archive/mutants.ts";
 import { diskMutants } from "./disk/mutants.ts";
@@ -20,6 +21,7 @@ const mutants = [
   ...lifecycleMutants,
   ...diskMutants,
   ...planMutants,
+  ...raftMutants,
 ];
 
 test("every edit of a mutant matches the source exactly once", () => {

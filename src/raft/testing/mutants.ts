@@ -1,4 +1,4 @@
-// Ways to break raft, each one edit, and the command that shows which tests notice:
+// Ways to break raft, each one edit, and the command that shows which test notices:
 // bun src/raft/testing/mutants.ts [words of a name]
 
 import { ChangedSource, type Edit } from "../../io/testing/changed-source.ts";
@@ -7,7 +7,7 @@ interface Mutant extends Edit {
   readonly name: string;
 }
 
-const TEST_SECONDS_MAX = 120;
+const TEST_MS_MAX = 600_000;
 
 const mutants: readonly Mutant[] = [
   {
@@ -49,8 +49,8 @@ const mutants: readonly Mutant[] = [
   {
     name: "an accepted append is answered before the disk",
     file: "follower.ts",
-    from: `  core.hold({ kind: "append-accepted", ...header, index: last });`,
-    to: `  core.send({ kind: "append-accepted", ...header, index: last });`,
+    from: `  core.hold({ kind: "append-accepted", from, to, term, index: last });`,
+    to: `  core.send({ kind: "append-accepted", from, to, term, index: last });`,
   },
   {
     name: "a leader counts its own copy before its disk",
@@ -116,8 +116,8 @@ const mutants: readonly Mutant[] = [
   },
   {
     name: "no pre-vote",
-    file: "follower.ts",
-    from: `core.options.preVote ? "pre-election" : "election"`,
+    file: "election.ts",
+    from: `core.options.preVote || core.needsPreVote ? "pre-election" : "election"`,
     to: `"election"`,
   },
   {
@@ -212,37 +212,30 @@ const mutants: readonly Mutant[] = [
   },
 ];
 
-/** Test files that fail, with the seed for the random clusters. */
-function killersOf({ file, ...edit }: Mutant, source: ChangedSource): string[] {
-  const command = ["timeout", `${TEST_SECONDS_MAX}`, process.execPath, "test", "src/raft"];
-  const run = source.with([{ ...edit, file: `raft/${file}` }], () =>
-    Bun.spawnSync(command, { cwd: source.directory }),
-  );
-  const output = run.stdout.toString() + run.stderr.toString();
-  const killers = new Map<string, number>();
-  let test = "";
-  for (const line of output.split("\n")) {
-    const heading = /^src\/raft\/(\S+)\.test\.ts:$/.exec(line);
-    if (heading) test = heading[1]!;
-    if (line.startsWith("(fail)")) killers.set(test, (killers.get(test) ?? 0) + 1);
-    if (line.startsWith("1 tests failed") || /^\d+ tests failed/.test(line)) break;
-  }
-  const seed = /CAIRN_SEED=(\d+)/.exec(output)?.[1];
-  const names = [...killers].map(([name, count]) => {
-    if (name === "random-cluster") return `random-cluster (seed ${seed ?? "any"})`;
-    return `${name} (${count})`;
-  });
-  if (run.exitCode === 124) names.push("does not come to rest");
-  return names;
+export const raftMutants = mutants.map(({ name, file, from, to }) => ({
+  name,
+  edits: [{ file: `raft/${file}`, from, to }],
+}));
+
+/** Returns the first test that fails with these edits, or null. A run that only times out proves nothing. */
+function failingTest(edits: readonly Edit[], source: ChangedSource): string | null {
+  const command = [process.execPath, "test", "--bail", "src/raft"];
+  const options = { cwd: source.directory, timeout: TEST_MS_MAX };
+  const run = source.with(edits, () => Bun.spawnSync(command, options));
+  return /^\(fail\) (.*?)(?: \[\S+\])?$/m.exec(run.stderr.toString())?.[1] ?? null;
 }
 
-const words = process.argv.slice(2).join(" ");
-const source = new ChangedSource();
-let survivors = 0;
-for (const mutant of mutants.filter(({ name }) => name.includes(words))) {
-  const killers = killersOf(mutant, source);
-  if (killers.length === 0) survivors++;
-  console.log(`| ${mutant.name} | ${killers.join(", ") || "**none**"} |`);
+if (import.meta.main) {
+  const words = process.argv.slice(2).join(" ");
+  const source = new ChangedSource();
+  const broken = failingTest([], source);
+  if (broken !== null) throw new Error(`a test fails without a mutant: ${broken}`);
+  let survivors = 0;
+  for (const mutant of raftMutants.filter(({ name }) => name.includes(words))) {
+    const killer = failingTest(mutant.edits, source);
+    if (killer === null) survivors++;
+    console.log(`| ${mutant.name} | ${killer ?? "**none**"} |`);
+  }
+  source.remove();
+  process.exitCode = survivors === 0 ? 0 : 1;
 }
-source.remove();
-process.exitCode = survivors === 0 ? 0 : 1;
