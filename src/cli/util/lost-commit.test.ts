@@ -90,6 +90,17 @@ test("a file with a corrupt meta page and no log is restored only on request", a
   expect(await run(disk, "get", "/restored", "balance")).toBe("exit 0: balance\n1001\n");
 });
 
+test.each([
+  [0, "snapshot missing hash"],
+  [32, "expected sha256"],
+])("--allow-missing-writes still rejects a hash of %d zeros", async (hashBytes, error) => {
+  const disk = diskWith(() => {});
+  write(disk, "/copied.db", Buffer.concat([disk.contents(DATABASE), new Uint8Array(hashBytes)]));
+  const flags = ["--data-dir=/restored", "--allow-missing-writes"];
+  expect(await run(disk, "snapshot", "restore", "/copied.db", ...flags)).toContain(error);
+  expect(disk.exists("/restored/member")).toBe(false);
+});
+
 test("a corrupt meta page is harmless if the log shows that nothing is lost", async () => {
   const disk = diskWith((content) => {
     const at = PAGE_BYTES - latestMetaAt(content);

@@ -53,6 +53,16 @@ describe("SignedTokens", () => {
     expect(tokens.identityOf(token)).toBeNull();
   });
 
+  test("a token expires although the result of its verification is still cached", () => {
+    const { clock, signer, tokens, tokenOf } = open(10_000);
+    const token = tokenOf("ann");
+    clock.advance(9000);
+    expect(tokens.identityOf(token)).toEqual(ANN);
+    clock.advance(1000);
+    expect(tokens.identityOf(token)).toBeNull();
+    expect(signer.verified).toBe(1);
+  });
+
   test("without a key to sign there is no token, in etcd's words", () => {
     const { signer, tokens } = open();
     signer.canSign = false;

@@ -54,7 +54,7 @@ function openMaintenance() {
   };
   const defragmenter = new Defragmenter(parts as unknown as MaintenanceParts);
   const server = new MemberMaintenance({ ...parts, defragmenter } as unknown as MaintenanceParts);
-  return { database, store, tasks, server };
+  return { database, store, tasks, server, defragmenter };
 }
 
 class HeldCall {
@@ -244,3 +244,23 @@ test("Snapshot: eight clients at once; a ninth is refused until one of them is g
   for (const call of calls) call.abort();
   database.close();
 });
+
+test.each([false, true])(
+  "an automatic defragmentation yields unless an operator has joined it (joined: %p)",
+  (hasJoined) => {
+    const { database, tasks, server, defragmenter } = openMaintenance();
+    let stepsLeft = 3;
+    database.beginDefragmentation = () => ({ step: () => (--stepsLeft > 0 ? "more" : "done") });
+    const outcomes = [];
+    const call = new HeldCall();
+    defragmenter.runUnless(
+      () => true,
+      (isComplete) => outcomes.push(isComplete),
+    );
+    if (hasJoined) server.defragment({}, call);
+    for (const task of tasks) while (task());
+    expect([outcomes, stepsLeft, call.answers.length]).toEqual(
+      hasJoined ? [[true], 0, 1] : [[false], 3, 0],
+    );
+  },
+);

@@ -59,3 +59,13 @@ test.each([
     expect([...seen]).toContainValues([null, 2]);
   },
 );
+
+test("the files that were moved in survive any power cut", () => {
+  for (let seed = 0; seed < 32; seed++) {
+    const disk = new FaultDisk();
+    writeMember(disk, "/data/member.next", 2);
+    moveMemberIn(disk, "/data", "/data/member.next");
+    disk.crash(seed);
+    expect(readMember(disk, "/data/member")).toEqual(filledWith(2));
+  }
+});

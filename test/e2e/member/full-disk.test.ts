@@ -25,7 +25,7 @@ test.skipIf(!hasLongTests || !canMount)(
       disk?.unmount();
       rmSync(root, { recursive: true });
     });
-    if (disk === null) return console.warn("skipped: cannot mount an ext4 image");
+    if (disk === null) throw new Error("cannot mount an ext4 image");
     const path = join(root, "disk", "store");
     disk.fill();
     expect(await messageOf(open(path))).toMatch(/no space left|not enough space/);
