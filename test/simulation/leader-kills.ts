@@ -1,6 +1,5 @@
 /**
- * Kills and freezes leaders while clients write, over a network that duplicates, delays and reorders messages. This is
- * the simulated counterpart of test/soak/leader-kills.ts.
+ * Kills and freezes leaders while clients write, over a network that duplicates, delays and reorders messages.
  *
  * - A write without a key must succeed unless its own member was hit, or a member of 0.3.0 took part in it.
  * - No write may be applied twice.

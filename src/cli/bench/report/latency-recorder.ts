@@ -32,10 +32,6 @@ export class LatencyRecorder {
     this.#buckets[bucketOf(value)]!++;
   }
 
-  get sumMs(): number {
-    return this.#sumMs;
-  }
-
   get meanMs(): number {
     return this.count === 0 ? 0 : this.#sumMs / this.count;
   }
