@@ -230,6 +230,26 @@ test("a checkpoint cut off or with any byte changed is ignored, never believed",
   expect(openStore(database, checkpoint).checkpointRevision()).toBe(store.revision());
 });
 
+test("etcd#19179: a restart during the sweep keeps the deletion at the compact revision", () => {
+  const disk = new FaultDisk();
+  const database = openTestDatabase(disk);
+  const before = openStore(database);
+  const created = put(before, "a");
+  const deleted = remove(before, "a");
+  put(before, "b");
+  before.scheduleCompaction(deleted);
+  database.commitNow();
+  removeRevision(database, created);
+  database.commitNow();
+  database.close();
+  const reopened = openTestDatabase(disk);
+  const store = openStore(reopened);
+  expect(store.isCompacting()).toBe(true);
+  sweep(store);
+  reopened.commitNow();
+  expect(deletesFrom(store, deleted)).toEqual([`a@${deleted}`]);
+});
+
 test("Store reads a lone tombstone row and a put over it", () => {
   const database = openTestDatabase();
   database.appendRevision(5, 0, true, encodeTombstone(utf8("a")));

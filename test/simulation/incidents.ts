@@ -204,7 +204,8 @@ export const incidents: readonly Incident[] = [
   {
     number: 12,
     name: "19179 a lone delete is ignored when the index is rebuilt",
-    test: { file: "src/mvcc/incidents.test.ts", name: "etcd#19179" },
+    test: { file: "src/mvcc/incidents.test.ts", name: "a restart during the sweep" },
+    transposed: "the sweep also drops the rows of keys that the index lacks, as etcd's did",
     edits: [
       {
         file: "mvcc/restore.ts",
@@ -212,6 +213,11 @@ export const incidents: readonly Incident[] = [
         to: `this.#lastMain = main;
     if (tombstone && this.#index.find(key) === 0) return;
     // These rows`,
+      },
+      {
+        file: "mvcc/compaction.ts",
+        from: "if (id === 0 || !index.prune(",
+        to: "if (id === 0) return false;\n    if (!index.prune(",
       },
     ],
   },
