@@ -84,8 +84,8 @@ const ROWS: readonly Row[] = [
     "full",
     "needless-alarm",
     RECLAIMER,
-    'if (store.revision() > store.compactRevision()) this.#compact("quota");',
-    'if (store.revision() > store.compactRevision() + 10) this.#compact("quota");',
+    'store.revision() > store.compactRevision()) this.#compact("quota");',
+    'store.revision() > store.compactRevision() + 10) this.#compact("quota");',
   ],
 ];
 
