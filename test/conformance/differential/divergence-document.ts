@@ -10,11 +10,14 @@ const INTERNAL_SECTIONS = ["newer", "details"];
 
 const OPENING = `# Where cairn differs from etcd
 
-cairn behaves like etcd 3.7, except for the deliberate differences on this page. Most of what it says about etcd 3.5 also
-applies to later versions. [Another page](../internals/divergence.md) lists etcd's own changes since 3.5, and minor details.
+cairn behaves like etcd 3.7, except for the deliberate differences on this page. Most rows were observed on etcd 3.5, and
+are not known to have changed since. If you come from 3.5, [etcd's own changes](../internals/divergence.md#changes-that-later-versions-of-etcd-also-made)
+also affect you.
 
 - cairn and etcd members cannot vote in one cluster, and etcd needs an [export](../guides/migrating-from-etcd.md#roll-back-to-etcd) of cairn's data directory.
 - A write that was applied can [fail with \`DATA_LOSS\`](limits.md#applied-writes-whose-response-fails) if its response cannot be sent.
+- A member whose history has diverged rejects reads, where etcd first serves the wrong data.
+- A member with a smaller quota than the others raises no alarm for writes that arrive through them.
 - Logins are [delayed after wrong passwords](../guides/security.md#security-model).
 - \`--bootstrap-defrag-threshold-megabytes\` only logs the free space, and some other [settings](configuration.md) have no effect.
 `;

@@ -15,16 +15,16 @@ import { wireDivergences } from "./wire-divergences.ts";
 
 /** Sections of the generated pages in their order: title, and heads of the columns for etcd and cairn. */
 export const SECTIONS = {
-  running: ["Storage and backups", "etcd 3.5", "cairn"],
-  clusters: ["Clusters", "etcd 3.5", "cairn"],
-  keys: ["Keys and watches", "etcd 3.5", "cairn"],
-  users: ["Users and tokens", "etcd 3.5", "cairn"],
-  tls: ["Certificates", "etcd 3.5", "cairn"],
+  running: ["Storage and backups", "etcd 3.7", "cairn"],
+  clusters: ["Clusters", "etcd 3.7", "cairn"],
+  keys: ["Keys and watches", "etcd 3.7", "cairn"],
+  users: ["Users and tokens", "etcd 3.7", "cairn"],
+  tls: ["Certificates", "etcd 3.7", "cairn"],
   settings: ["Settings", "etcd 3.7", "cairn"],
-  tools: ["Command-line tools", "etcd 3.5", "cairn"],
-  limits: ["Limits", "etcd 3.5", "cairn"],
+  tools: ["Command-line tools", "etcd 3.7", "cairn"],
+  limits: ["Limits", "etcd 3.7", "cairn"],
   newer: ["Changes that later versions of etcd also made", "etcd 3.5", "etcd 3.7 and cairn"],
-  latest: ["Differences from etcd 3.7", "etcd 3.7", "cairn"],
+  latest: ["HTTP, logs and older interfaces", "etcd 3.7", "cairn"],
   details: ["Minor differences", "etcd 3.5", "cairn"],
 } as const;
 
@@ -137,9 +137,8 @@ export const divergences: readonly Divergence[] = [
       "Connections to a member that is not ready, for example because it is waiting for a quorum",
     etcd: "Are accepted immediately, and wait until the member is ready",
     cairn:
-      "Are refused during the member's first 3 seconds. Later connections are accepted, and wait " +
-      "for up to 10 seconds. With `--socket-reuse-port`, all connections are refused until the " +
-      "member is ready",
+      "Are refused for 3 seconds, or with `--socket-reuse-port` until it is ready. Later ones wait for up to 10 seconds, " +
+      "but a member that is catching up [turns gRPC away](../concepts/quorum.md#a-member-that-cannot-keep-up)",
   },
   {
     id: "api-level",

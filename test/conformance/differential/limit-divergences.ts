@@ -7,14 +7,14 @@ export const limitDivergences: readonly Divergence[] = [
     section: "limits",
     topic: "Watchers per stream",
     etcd: "No limit",
-    cairn: "100,000. Further watchers get `etcdserver: too many requests`",
+    cairn: "[Limited](limits.md). Further watchers get `etcdserver: too many requests`",
   },
   {
     id: "snapshot-streams",
     section: "limits",
     topic: "Concurrent snapshot downloads",
     etcd: "No limit",
-    cairn: "8. Further downloads get `etcdserver: too many requests`",
+    cairn: "[Limited](limits.md). Further downloads get `etcdserver: too many requests`",
   },
   {
     id: "header-size",

@@ -5,6 +5,13 @@ import type { Step } from "./trace.ts";
 
 export const newerDivergences: readonly Divergence[] = [
   {
+    id: "jwt-eddsa",
+    section: "newer",
+    topic: "Tokens that are signed with EdDSA",
+    etcd: "Not supported",
+    cairn: "Supported",
+  },
+  {
     id: "hash-revision",
     section: "newer",
     topic: "HashKV",

@@ -79,7 +79,7 @@ export const tlsDivergences: readonly Divergence[] = [
     id: "tls-old-ciphers",
     section: "tls",
     topic: "`--cipher-suites`",
-    etcd: "RC4 can be enabled, and 3DES is enabled by default",
+    etcd: "RC4 can be enabled. Builds with an old Go enable 3DES by default",
     cairn:
       "RC4 and two other old suites are skipped with a warning. 3DES is enabled only if it is listed",
   },
