@@ -18,6 +18,13 @@ const STARTERS: Readonly<Record<string, string>> = {
  */
 const REQUIRE_IF_COMPILED = '(process.versions.bun && require)("./script-path.js")';
 
+/** Returns the files that Bun loads for a library, whether a program imports or requires it. */
+export function filesOnBun(library: string): string[] {
+  const starter = STARTERS[library];
+  if (starter === undefined) return [`${library}.js`];
+  return [`bun/${library}.js`, `bun/${starter}.js`, `${library}.js`];
+}
+
 export async function writeBunEntry(library: string, directory: string): Promise<void> {
   const starter = STARTERS[library];
   if (starter === undefined) return;

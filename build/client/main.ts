@@ -5,7 +5,7 @@
 import { mkdirSync } from "node:fs";
 import { join } from "node:path";
 import type { BunPlugin } from "bun";
-import { writeBunEntry, writeMemberScript } from "./bun-entries.ts";
+import { filesOnBun, writeBunEntry, writeMemberScript } from "./bun-entries.ts";
 import { writeDeclarations } from "./declarations.ts";
 import { SMALL_TABLES } from "./small-tables.ts";
 
@@ -51,6 +51,28 @@ const PURE_ERRORS: BunPlugin = {
   },
 };
 
+/**
+ * Returns a function that names the files which other export conditions select, because a file tracer may resolve the
+ * package with other conditions than the runtime. Nothing calls the function, so bundlers remove it.
+ */
+function tracingFooter(library: string, format: Format): string {
+  const files = filesOnBun(library).filter((file) => file !== `${library}.${EXTENSIONS[format]}`);
+  if (files.length === 0) return "";
+  const imports = ["fs", "path", "url"].map((name) =>
+    format === "esm"
+      ? `import traced_${name} from "node:${name}";`
+      : `const traced_${name} = require("node:${name}");`,
+  );
+  const directory =
+    format === "esm"
+      ? "traced_path.dirname(traced_url.fileURLToPath(import.meta.url))"
+      : "__dirname";
+  const references = files.map(
+    (file) => `  traced_fs.existsSync(traced_path.join(${directory}, "${file}"));`,
+  );
+  return [...imports, "function referToOtherBuilds() {", ...references, "}"].join("\n");
+}
+
 const source = join(import.meta.dir, "..", "..", "src");
 
 /** Writes all libraries and their types. */
@@ -78,6 +100,7 @@ export async function writeLibrary(
     target: "node",
     format,
     ...(format === "cjs" && COMMONJS),
+    footer: tracingFooter(name, format),
     plugins: [sharedClient(format)],
   });
   if (format === "esm") await writeBunEntry(name, directory);

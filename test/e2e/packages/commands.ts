@@ -35,10 +35,10 @@ export function filesOf(folder: string, ending: string): string[] {
 }
 
 /** Writes the main package and the one for this platform to a new directory, and returns their paths. */
-export function pack(folder: string): string[] {
+export function pack(folder: string, sources: string = root): string[] {
   mkdirSync(folder);
   const platform = [`--os=${process.platform}`, `--cpu=${process.arch}`];
-  run(root, ["npm", "pack", ...platform, `--pack-destination=${folder}`]);
+  run(sources, ["npm", "pack", ...platform, `--pack-destination=${folder}`]);
   return filesOf(folder, ".tgz");
 }
 

@@ -20,10 +20,14 @@ import { join } from "node:path";
 import { repositoryDirectory as root } from "../../support/reference.ts";
 import { checkTypes, filesOf, pack, readmeArguments, run } from "./commands.ts";
 import { runHonoExample } from "./hono-example.ts";
+import { compilers } from "./matrix-compilers.ts";
+import { tracers } from "./matrix-tracers.ts";
 import { runWorkerExample } from "./worker-example.ts";
 
 /** What npm itself starts, and git; nothing else is on the path. */
 const PROGRAMS = ["node", "npm", "npx", "sh", "env", "git", "basename", "sed", "uname"];
+/** The cheapest tracer and the oldest Bun of `npm run packages:matrix`. */
+const MATRIX_ROWS = ["traced by nft, on Node", "traced by nft, on Bun", "compiled by Bun 1.3.14"];
 const STARTED = "ready to serve client requests";
 
 const work = mkdtempSync(join(tmpdir(), "cairn-packages-"));
@@ -98,6 +102,9 @@ async function tryOut(source: string): Promise<void> {
     process.kill(-member.pid, "SIGTERM");
     await member.exited;
   }
+  if (source !== "packed") return;
+  const rows = { ...tracers(work, () => packages), ...compilers(work, () => packages) };
+  for (const name of MATRIX_ROWS) await rows[name]();
 }
 
 const sources = process.argv.slice(2);

@@ -8,17 +8,16 @@ import { until } from "../../support/until.ts";
 import { checkTypes, run } from "./commands.ts";
 import { createProject, once, type Rows, runProgram, SUCCESS } from "./matrix-project.ts";
 
+export const NEXT = ["next@16.5.3", "react@19.3.1", "react-dom@19.3.1"];
 const TOOLS = [
   "esbuild@0.28.2",
   "jest@30.5.2",
-  "next@16.5.3",
-  "react@19.3.1",
-  "react-dom@19.3.1",
+  ...NEXT,
   "vite@8.4.6",
   "vitest@4.1.12",
   "webpack@5.114.3",
 ];
-const NEXT_ENVIRONMENT = { NEXT_TELEMETRY_DISABLED: "1" };
+export const NEXT_ENVIRONMENT = { NEXT_TELEMETRY_DISABLED: "1" };
 
 export function loaders(work: string, packed: () => string[]): Rows {
   const project = once(() => {

@@ -7,28 +7,54 @@
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { pack } from "./commands.ts";
+import { repositoryDirectory } from "../../support/reference.ts";
+import { pack, run } from "./commands.ts";
+import { compilers } from "./matrix-compilers.ts";
 import { installations } from "./matrix-installations.ts";
 import { loaders } from "./matrix-loaders.ts";
 import { once } from "./matrix-project.ts";
+import { tracers } from "./matrix-tracers.ts";
+
+/** The tracers also run with the package of this release, to tell a regression from a change in a tool. */
+const PREVIOUS = { version: "0.8.0", commit: "898b424" };
 
 const work = mkdtempSync(join(tmpdir(), "cairn-matrix-"));
 const packed = once(() => pack(join(work, "packed")));
-const rows = { ...installations(work, packed), ...loaders(work, packed) };
+const rows = {
+  ...installations(work, packed),
+  ...loaders(work, packed),
+  ...tracers(work, packed),
+  ...compilers(work, packed),
+};
+const previousRows = tracers(
+  work,
+  once(() => {
+    run(work, ["git", "clone", "--no-checkout", repositoryDirectory, "previous"]);
+    run(join(work, "previous"), ["git", "checkout", PREVIOUS.commit]);
+    return pack(join(work, "previous-packed"), join(work, "previous"));
+  }),
+);
+
+async function resultOf(check: () => unknown): Promise<string> {
+  try {
+    await check();
+    return "ok";
+  } catch (error) {
+    console.log(String(error));
+    return "FAILED";
+  }
+}
+
 const words = process.argv.slice(2);
-const table = ["| case | result |", "|---|---|"];
+const table = [`| case | result | ${PREVIOUS.version} |`, "|---|---|---|"];
 try {
   for (const [name, check] of Object.entries(rows)) {
     if (words.length > 0 && !words.some((word) => name.includes(word))) continue;
     console.log(`\n${name}`);
-    try {
-      await check();
-      table.push(`| ${name} | ok |`);
-    } catch (error) {
-      console.log(String(error));
-      table.push(`| ${name} | FAILED |`);
-      process.exitCode = 1;
-    }
+    const result = await resultOf(check);
+    if (result !== "ok") process.exitCode = 1;
+    const previous = name in previousRows ? await resultOf(previousRows[name]) : "";
+    table.push(`| ${name} | ${result} | ${previous} |`);
   }
 } finally {
   rmSync(work, { recursive: true, force: true });
