@@ -17,6 +17,8 @@ import { MemberError } from "./member-error.ts";
 const BUN_VERSION_MIN = "1.3.14";
 /** Earlier versions ignore the sockets that are passed to an HTTP server (oven-sh/bun#35285). */
 const BUN_VERSION_WITH_HTTP = "1.4.0";
+/** This is global, because each entry of the package has its own copy of this module. */
+const HAS_WARNED = Symbol.for("cairn-kv.warned-of-bun");
 
 const runtime = globalThis as {
   readonly Bun?: { readonly main: string };
@@ -45,7 +47,8 @@ export function prepareSelfStart(script: string, env: NodeJS.ProcessEnv): string
       `Bun ${version} cannot run a member inside of a compiled program; use Bun ${BUN_VERSION_WITH_HTTP} or later`,
     );
   }
-  if (isBefore(BUN_VERSION_WITH_HTTP)) {
+  if (isBefore(BUN_VERSION_WITH_HTTP) && !(HAS_WARNED in globalThis)) {
+    Reflect.set(globalThis, HAS_WARNED, true);
     warnOnce(
       `with Bun ${version}, the member does not respond over HTTP/1, which health checks and ` +
         `"cairn ctl restore" need; compile this program with Bun ${BUN_VERSION_WITH_HTTP} or later`,
