@@ -2,12 +2,12 @@
  * A client of a cluster. Made by command lines, benchmarks and tests; everything it needs from outside comes in
  * by its options. `close` ends all calls.
  */
-import { authenticate } from "./authenticate.ts";
-import type { ClientMethod } from "./caller.ts";
+import { authenticate } from "./calls/authenticate.ts";
+import type { ClientMethod } from "./calls/caller.ts";
+import type { CallOptions, ClientOptions } from "./calls/options.ts";
 import { EtcdClient } from "./etcd-client.ts";
-import type { CallOptions, ClientOptions } from "./options.ts";
-import { SocketCaller } from "./socket-caller.ts";
-import { WatchClient } from "./watch.ts";
+import { SocketCaller } from "./grpc/socket-caller.ts";
+import { WatchClient } from "./watch/watch.ts";
 
 export class Client extends EtcdClient {
   readonly options: ClientOptions;

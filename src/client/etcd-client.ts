@@ -1,7 +1,7 @@
 /** Typed services of etcd, over any way to make calls. */
-import type { Caller, Observed, OpenStream, StreamListener } from "./caller.ts";
-import { type CallsOf, callsOf } from "./calls.ts";
-import type { CallOptions } from "./options.ts";
+import type { Caller, Observed, OpenStream, StreamListener } from "./calls/caller.ts";
+import { type CallsOf, callsOf } from "./calls/calls.ts";
+import type { CallOptions } from "./calls/options.ts";
 
 export class EtcdClient implements Caller {
   readonly kv: CallsOf<"kv">;

@@ -1,11 +1,42 @@
-export type { Caller, ClientMethod, OpenStream, StreamListener } from "./caller.ts";
-export { CompactedHistoryError } from "./caller.ts";
-export { type CallsOf, openAnswers } from "./calls.ts";
+export type { Caller, ClientMethod, OpenStream, StreamListener } from "./calls/caller.ts";
+export { CompactedHistoryError } from "./calls/caller.ts";
+export { type CallsOf, openAnswers } from "./calls/calls.ts";
+export { type Endpoint, type EndpointResult, parseEndpoint } from "./calls/endpoint.ts";
+export { LocalClock } from "./calls/local-clock.ts";
+export { MessageQueue } from "./calls/message-queue.ts";
+export type {
+  AttemptFailure,
+  CallOptions,
+  ClientOptions,
+  Dial,
+  EmbeddedLink,
+  PeerAddresses,
+  StoreTarget,
+  TlsOptions,
+} from "./calls/options.ts";
+export { isTlsByDefault } from "./calls/options.ts";
+export { withoutCode } from "./calls/retry.ts";
 export { Client } from "./client.ts";
-export { additionProblem, counterStep, counterValue, counterWrite } from "./counter.ts";
-export { dial, dialFailureText } from "./dial.ts";
-export { type Endpoint, type EndpointResult, parseEndpoint } from "./endpoint.ts";
 export { EtcdClient } from "./etcd-client.ts";
+export { fromJson } from "./fetch/json-messages.ts";
+export { dial, dialFailureText } from "./grpc/dial.ts";
+export { etcdErrorOf, rpcErrorText, statusOf } from "./http2/status.ts";
+export { MemberCaller } from "./in-process/member-caller.ts";
+export { cleanupContext, discardLease } from "./in-process/member-cleanup.ts";
+export type { EncodedResponse } from "./in-process/member-messages.ts";
+export {
+  abortSignal,
+  callback,
+  checkOptions,
+  nonNegative,
+  type Rules,
+  reject,
+  string,
+  tagOf,
+  warnOnce,
+} from "./public/arguments.ts";
+export { millisecondsOf } from "./public/values.ts";
+export { additionProblem, counterStep, counterValue, counterWrite } from "./recipes/counter.ts";
 export {
   expiryAfter,
   type LeaseCalls,
@@ -13,16 +44,15 @@ export {
   refreshRequest,
   sendExpiringPut,
   sendExpiringTxn,
-} from "./expiring-write.ts";
-export { fromJson } from "./fetch/json-messages.ts";
-export { historyProblem, revisionAtRequest } from "./history.ts";
-export { type ChildrenRequest, childrenOf, type KeyChild } from "./key-tree.ts";
+} from "./recipes/expiring-write.ts";
+export { historyProblem, revisionAtRequest } from "./recipes/history.ts";
+export { type ChildrenRequest, childrenOf, type KeyChild } from "./recipes/key-tree.ts";
 export {
   keepLeaseAlive,
   type LeaseKeeper,
   type LeaseListener,
   renewLease,
-} from "./lease-keeper.ts";
+} from "./recipes/lease-keeper.ts";
 export {
   firstOf,
   ifCreatedAt,
@@ -36,37 +66,7 @@ export {
   untilDeleted,
   waitForTurn,
   watchOnce,
-} from "./line.ts";
-export { LocalClock } from "./local-clock.ts";
-export { MemberCaller } from "./member-caller.ts";
-export { cleanupContext, discardLease } from "./member-cleanup.ts";
-export type { EncodedResponse } from "./member-messages.ts";
-export { MessageQueue } from "./message-queue.ts";
-export type {
-  AttemptFailure,
-  CallOptions,
-  ClientOptions,
-  Dial,
-  EmbeddedLink,
-  PeerAddresses,
-  StoreTarget,
-  TlsOptions,
-} from "./options.ts";
-export { isTlsByDefault } from "./options.ts";
-export {
-  abortSignal,
-  callback,
-  checkOptions,
-  nonNegative,
-  type Rules,
-  reject,
-  string,
-  tagOf,
-  warnOnce,
-} from "./public/arguments.ts";
-export { millisecondsOf } from "./public/values.ts";
-export { resumeRevision } from "./resume-revision.ts";
-export { withoutCode } from "./retry.ts";
-export { etcdErrorOf, rpcErrorText, statusOf } from "./status.ts";
-export type { WatchClient } from "./watch.ts";
-export type { WatchHandle, WatchListener } from "./watcher.ts";
+} from "./recipes/line.ts";
+export { resumeRevision } from "./watch/resume-revision.ts";
+export type { WatchClient } from "./watch/watch.ts";
+export type { WatchHandle, WatchListener } from "./watch/watcher.ts";

@@ -6,7 +6,7 @@
  * - Counters that are incremented with idempotency keys, through a proxy that repeats requests, must be exact.
  */
 import type { EtcdError } from "../../src/api/index.ts";
-import { IdempotentWrite } from "../../src/client/idempotent-write.ts";
+import { IdempotentWrite } from "../../src/client/calls/idempotent-write.ts";
 import type { SeededRandom } from "../../src/io/testing/seeded-random.ts";
 import type { KvRequest, KvResponse } from "./checkers/kv-operations.ts";
 import { CLIENT_CONTEXT, ClientCall } from "./client-call.ts";

@@ -5,9 +5,9 @@
  */
 import { type AnyMessage, type EtcdError, errNoLeader } from "../../api/index.ts";
 import type { Clock, Timer } from "../../io/index.ts";
-import type { Deadline } from "../cluster-caller.ts";
-import type { OpenCall, OpenCalls } from "../open-calls.ts";
-import { KEEPALIVE_TIME_MIN_MS, KEEPALIVE_TIMEOUT_DEFAULT_MS } from "../options.ts";
+import type { Deadline } from "../calls/cluster-caller.ts";
+import type { OpenCall, OpenCalls } from "../calls/open-calls.ts";
+import { KEEPALIVE_TIME_MIN_MS, KEEPALIVE_TIMEOUT_DEFAULT_MS } from "../calls/options.ts";
 import { warnOnce } from "../public/arguments.ts";
 import { TransportError } from "./failures.ts";
 import { type Gateway, type GatewayRequest, type Receiver, WATCH_PATH } from "./gateway.ts";

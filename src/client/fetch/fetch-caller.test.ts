@@ -2,8 +2,8 @@
 import { afterEach, beforeEach, expect, jest, spyOn, test } from "bun:test";
 import { AppliedWriteError } from "../../api/index.ts";
 import { SimClock } from "../../io/testing/sim-clock.ts";
+import { OpenCall } from "../calls/open-calls.ts";
 import { EtcdClient } from "../etcd-client.ts";
-import { OpenCall } from "../open-calls.ts";
 import { connect, Kv } from "../public/index.ts";
 import { FetchCaller } from "./fetch-caller.ts";
 

@@ -10,7 +10,7 @@ import {
   type TxnResponse,
 } from "../../api/index.ts";
 import { pause } from "../../io/index.ts";
-import { authenticate } from "../authenticate.ts";
+import { authenticate } from "../calls/authenticate.ts";
 import {
   errUnsafeRetry,
   inDoubt,
@@ -19,13 +19,13 @@ import {
   rpcOf,
   type StreamListener,
   UnsentError,
-} from "../caller.ts";
-import { ClusterCaller, type Deadline, type LogIn, REFUSALS } from "../cluster-caller.ts";
-import { parseEndpoint } from "../endpoint.ts";
-import { PROBE_KEY } from "../idempotent-write.ts";
-import { mayRepeat } from "../may-repeat.ts";
-import { OpenCalls } from "../open-calls.ts";
-import type { CallOptions, ClientOptions, Fetch } from "../options.ts";
+} from "../calls/caller.ts";
+import { ClusterCaller, type Deadline, type LogIn, REFUSALS } from "../calls/cluster-caller.ts";
+import { parseEndpoint } from "../calls/endpoint.ts";
+import { PROBE_KEY } from "../calls/idempotent-write.ts";
+import { mayRepeat } from "../calls/may-repeat.ts";
+import { OpenCalls } from "../calls/open-calls.ts";
+import type { CallOptions, ClientOptions, Fetch } from "../calls/options.ts";
 import { Exchange, type Transport } from "./exchange.ts";
 import { TransportError } from "./failures.ts";
 import { FetchStream } from "./fetch-stream.ts";

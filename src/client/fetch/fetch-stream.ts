@@ -10,9 +10,9 @@ import {
   type RpcRow,
 } from "../../api/index.ts";
 import { pause } from "../../io/index.ts";
-import type { OpenStream, StreamListener } from "../caller.ts";
-import type { OpenCall } from "../open-calls.ts";
-import type { CallOptions } from "../options.ts";
+import type { OpenStream, StreamListener } from "../calls/caller.ts";
+import type { OpenCall } from "../calls/open-calls.ts";
+import type { CallOptions } from "../calls/options.ts";
 import { Exchange, type Transport } from "./exchange.ts";
 import { TransportError } from "./failures.ts";
 import { encodeRequest, type GatewayRequest, WATCH_PATH } from "./gateway.ts";

@@ -8,8 +8,8 @@ import {
   type RpcRow,
 } from "../../api/index.ts";
 import type { Clock } from "../../io/index.ts";
-import { UnsentError } from "../caller.ts";
-import type { Fetch } from "../options.ts";
+import { UnsentError } from "../calls/caller.ts";
+import type { Fetch } from "../calls/options.ts";
 import { memberError, networkError, parseJson, responseError, TransportError } from "./failures.ts";
 import { fromJson, toJson } from "./json-messages.ts";
 import { webSocketLines } from "./web-socket.ts";

@@ -16,11 +16,11 @@ import {
 } from "../../api/index.ts";
 import { backoffDelayMs } from "../../base/backoff-delay.ts";
 import { type Backoff, type Clock, pause } from "../../io/index.ts";
-import { ClosedError, rpcOf } from "../caller.ts";
-import { type Deadline, REFUSALS } from "../cluster-caller.ts";
-import { PROBE_KEY } from "../idempotent-write.ts";
-import { type ClientOptions, DIAL_TIMEOUT_DEFAULT_MS } from "../options.ts";
-import { newBackoff } from "../retry.ts";
+import { ClosedError, rpcOf } from "../calls/caller.ts";
+import { type Deadline, REFUSALS } from "../calls/cluster-caller.ts";
+import { PROBE_KEY } from "../calls/idempotent-write.ts";
+import { type ClientOptions, DIAL_TIMEOUT_DEFAULT_MS } from "../calls/options.ts";
+import { newBackoff } from "../calls/retry.ts";
 import { TransportError } from "./failures.ts";
 import type { Gateway } from "./gateway.ts";
 

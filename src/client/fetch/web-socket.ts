@@ -8,7 +8,7 @@
  */
 import { EtcdError, GrpcCode } from "../../api/index.ts";
 import type { Clock } from "../../io/index.ts";
-import { MessageQueue } from "../message-queue.ts";
+import { MessageQueue } from "../calls/message-queue.ts";
 import { TransportError } from "./failures.ts";
 
 const HANDSHAKE_TIMEOUT_MS = 10_000;

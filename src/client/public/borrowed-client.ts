@@ -1,7 +1,7 @@
 /** A client that uses the connections of another one, and whose `close` cancels only its own calls. */
-import { ClosedError, type OpenStream, type StreamListener } from "../caller.ts";
+import { ClosedError, type OpenStream, type StreamListener } from "../calls/caller.ts";
+import type { CallOptions } from "../calls/options.ts";
 import { EtcdClient } from "../etcd-client.ts";
-import type { CallOptions } from "../options.ts";
 
 interface OwnCalls {
   isClosed: boolean;

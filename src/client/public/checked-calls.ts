@@ -1,7 +1,7 @@
 /** The calls of `kv.etcd`. Requests are checked against etcd's schema, because the encoders trust their input. */
 import { ENUM_VALUES, type FieldRow, MESSAGE_FIELDS, RPCS } from "../../api/index.ts";
-import type { Calls } from "../calls.ts";
-import type { CallOptions } from "../options.ts";
+import type { Calls } from "../calls/calls.ts";
+import type { CallOptions } from "../calls/options.ts";
 import {
   abortSignal,
   boolean,

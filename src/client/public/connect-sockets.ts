@@ -1,8 +1,8 @@
 /** `connect` for Node, Bun and Deno. */
 import { SystemClock } from "../../io/index.ts";
+import { LocalClock } from "../calls/local-clock.ts";
+import type { EmbeddedLink, StoreTarget } from "../calls/options.ts";
 import { Client } from "../client.ts";
-import { LocalClock } from "../local-clock.ts";
-import type { EmbeddedLink, StoreTarget } from "../options.ts";
 import {
   type ConnectOptions,
   checkArguments,

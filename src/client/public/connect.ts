@@ -1,7 +1,7 @@
 import { utf8Text } from "../../base/bytes.ts";
-import { parseEndpoint } from "../endpoint.ts";
+import { parseEndpoint } from "../calls/endpoint.ts";
+import type { ClientOptions, TlsOptions as ClientTlsOptions, Fetch } from "../calls/options.ts";
 import type { EtcdClient } from "../etcd-client.ts";
-import type { ClientOptions, TlsOptions as ClientTlsOptions, Fetch } from "../options.ts";
 import {
   abortSignal,
   boolean,

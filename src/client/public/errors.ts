@@ -17,7 +17,7 @@ import {
   InDoubtError,
   isTokenError,
   UnsentError,
-} from "../caller.ts";
+} from "../calls/caller.ts";
 
 /**
  * Code of a `KvError`. Codes never change their meaning.

@@ -7,7 +7,7 @@ import {
   errTooManyOps,
   GrpcCode,
 } from "../../api/index.ts";
-import { errStoreReplaced } from "../caller.ts";
+import { errStoreReplaced } from "../calls/caller.ts";
 import { reject } from "./arguments.ts";
 import type { Entry } from "./entry.ts";
 import { publicError } from "./errors.ts";

@@ -6,10 +6,10 @@ import type {
   ResponseOp,
 } from "../../api/index.ts";
 import { EMPTY_BYTES } from "../../base/bytes.ts";
+import type { CallOptions as EtcdCallOptions } from "../calls/options.ts";
 import type { EtcdClient } from "../etcd-client.ts";
-import { sendExpiringPut } from "../expiring-write.ts";
-import { firstOf, linePrefix } from "../line.ts";
-import type { CallOptions as EtcdCallOptions } from "../options.ts";
+import { sendExpiringPut } from "../recipes/expiring-write.ts";
+import { firstOf, linePrefix } from "../recipes/line.ts";
 import { checkOptions, reject } from "./arguments.ts";
 import { checkedCalls } from "./checked-calls.ts";
 import {

@@ -1,7 +1,7 @@
 import { type EtcdError, errLeaseNotFound } from "../../api/index.ts";
-import { realTimeOf } from "../caller.ts";
-import { keepLeaseAlive, type LeaseKeeper, renewLease } from "../lease-keeper.ts";
-import type { CallOptions as EtcdCallOptions } from "../options.ts";
+import { realTimeOf } from "../calls/caller.ts";
+import type { CallOptions as EtcdCallOptions } from "../calls/options.ts";
+import { keepLeaseAlive, type LeaseKeeper, renewLease } from "../recipes/lease-keeper.ts";
 import { warnOnce } from "./arguments.ts";
 import { leaseId, leaseText } from "./entry.ts";
 import { LeaseLostError, publicError } from "./errors.ts";

@@ -7,6 +7,7 @@ import {
   type RangeResponse,
 } from "../../api/index.ts";
 import { concatBytes, rangeOfPrefix, utf8, utf8Text } from "../../base/bytes.ts";
+import type { CallOptions as EtcdCallOptions } from "../calls/options.ts";
 import {
   firstOf,
   type Newcomer,
@@ -14,8 +15,7 @@ import {
   takePlace,
   untilDeleted,
   waitForTurn,
-} from "../line.ts";
-import type { CallOptions as EtcdCallOptions } from "../options.ts";
+} from "../recipes/line.ts";
 import { abortWith } from "./abort-with.ts";
 import { warnOnce } from "./arguments.ts";
 import type { Condition } from "./conditions.ts";

@@ -1,7 +1,7 @@
 /** Revokes the leases that a client has given up. An outage restarts their TTL, so they could block others for long. */
 import { EtcdError } from "../../api/index.ts";
+import { isRetriable, newBackoff, RETRY_DELAY_MS_MAX } from "../calls/retry.ts";
 import type { EtcdClient } from "../etcd-client.ts";
-import { isRetriable, newBackoff, RETRY_DELAY_MS_MAX } from "../retry.ts";
 
 const ATTEMPT_OPTIONS = { timeoutMs: 5000, mayRepeat: true, awaitsLeader: true };
 

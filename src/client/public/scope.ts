@@ -2,11 +2,11 @@
 import type { KeyValue } from "../../api/index.ts";
 import { concatBytes, EMPTY_BYTES, type KeyRange, rangeOfPrefix } from "../../base/bytes.ts";
 import { pause } from "../../io/index.ts";
-import { type Calls, callsOf } from "../calls.ts";
+import { type Calls, callsOf } from "../calls/calls.ts";
+import { track } from "../calls/open-calls.ts";
+import type { CallOptions as EtcdCallOptions } from "../calls/options.ts";
+import { retry } from "../calls/retry.ts";
 import type { EtcdClient } from "../etcd-client.ts";
-import { track } from "../open-calls.ts";
-import type { CallOptions as EtcdCallOptions } from "../options.ts";
-import { retry } from "../retry.ts";
 import { abortWith } from "./abort-with.ts";
 import { Entry } from "./entry.ts";
 import { CanceledError, publicError, TimeoutError, UnavailableError } from "./errors.ts";

@@ -3,8 +3,8 @@
  * never close it. A connection belongs to a set of credentials, and is closed with its last client.
  */
 import { EMPTY_BYTES } from "../../base/bytes.ts";
+import type { EmbeddedLink } from "../calls/options.ts";
 import type { EtcdClient } from "../etcd-client.ts";
-import type { EmbeddedLink } from "../options.ts";
 import { BorrowedClient } from "./borrowed-client.ts";
 import type { CheckedArguments, NewClient } from "./connect.ts";
 import { Kv } from "./kv.ts";

@@ -3,7 +3,7 @@ import type { KeyValue, RequestOpInit } from "../../api/index.ts";
 import { backoffDelayMs } from "../../base/backoff-delay.ts";
 import { latin1Text } from "../../base/bytes.ts";
 import type { EtcdClient } from "../etcd-client.ts";
-import type { PutExpiry } from "../expiring-write.ts";
+import type { PutExpiry } from "../recipes/expiring-write.ts";
 import { callback, checkOptions, clamped, type Rules, reject } from "./arguments.ts";
 import { compareRevision, type PutOperationOptions } from "./conditions.ts";
 import type { Entry } from "./entry.ts";

@@ -7,7 +7,7 @@ import {
   type TxnRequestInit,
   type TxnResponse,
 } from "../../api/index.ts";
-import { UnsentError } from "../caller.ts";
+import { UnsentError } from "../calls/caller.ts";
 import {
   expiryAfter,
   forAll,
@@ -16,8 +16,8 @@ import {
   type PutExpiry,
   refreshRequest,
   sendExpiringTxn,
-} from "../expiring-write.ts";
-import { renewLease } from "../lease-keeper.ts";
+} from "../recipes/expiring-write.ts";
+import { renewLease } from "../recipes/lease-keeper.ts";
 import { leaseId } from "./entry.ts";
 import { KvError, publicError } from "./errors.ts";
 import type { PutOptions, RefreshOptions } from "./kv-options.ts";

@@ -10,11 +10,11 @@ import {
 import { type KeyRange, latin1Bytes, latin1Text } from "../../base/bytes.ts";
 import { STORE_MISSING } from "../../base/embedding.ts";
 import { pause } from "../../io/index.ts";
-import { CompactedHistoryError, realTimeOf } from "../caller.ts";
-import { watchOnce } from "../line.ts";
-import type { CallOptions as EtcdCallOptions } from "../options.ts";
-import { resumeRevision } from "../resume-revision.ts";
-import { newBackoff, prepareRetry, RETRY_DELAY_MS_MAX } from "../retry.ts";
+import { CompactedHistoryError, realTimeOf } from "../calls/caller.ts";
+import type { CallOptions as EtcdCallOptions } from "../calls/options.ts";
+import { newBackoff, prepareRetry, RETRY_DELAY_MS_MAX } from "../calls/retry.ts";
+import { watchOnce } from "../recipes/line.ts";
+import { resumeRevision } from "../watch/resume-revision.ts";
 import { abortWith } from "./abort-with.ts";
 import { warnOnce } from "./arguments.ts";
 import type { Entry } from "./entry.ts";

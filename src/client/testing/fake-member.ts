@@ -7,7 +7,7 @@ import {
 } from "node:http2";
 import type { AddressInfo } from "node:net";
 import { METHODS, type MethodRow, ProtoWriter } from "../../api/index.ts";
-import { FrameReader } from "../frame-reader.ts";
+import { FrameReader } from "../grpc/frame-reader.ts";
 
 const PREFIX_BYTES = 5;
 

@@ -1,4 +1,4 @@
-/** Connects the writes of the HTTP API to client/expiring-write.ts. */
+/** Connects the writes of the HTTP API to client/recipes/expiring-write.ts. */
 import { errLeaseExist, type PutRequestInit, type PutResponse } from "../../api/index.ts";
 import { concatBytes, utf8 } from "../../base/bytes.ts";
 import { expiryAfter, type LeaseCalls, type PutExpiry, renewLease } from "../../client/index.ts";
