@@ -68,7 +68,10 @@ export class ProgressReports {
     const { node, transport, clock, timeouts, meter } = this.#parts;
     const [own, { electionTimeoutMs }] = [meter.report(), timeouts];
     const isFailing = [own, ...(node.isLeader() ? this.all() : [])].some(hasFailingWrites);
-    if (!(isFailing || meter.silentCount > 0) || clock.monotonicMs() < this.#nextMs) return;
+    // Writes are waiting for the results of a test, so the leader requests those at every tick.
+    const isPending = (each: ProgressReport) => each.testId !== own.testId || each.sendRate < 0;
+    const isDue = clock.monotonicMs() >= this.#nextMs && (isFailing || meter.silentCount > 0);
+    if (!isDue && !(own.probeBytes > 0 && this.all().some(isPending))) return;
     this.#nextMs = clock.monotonicMs() + INTERVAL_ELECTIONS * electionTimeoutMs;
     const body = encode(own);
     for (const voter of node.raft.configuration.voters) {
