@@ -320,7 +320,9 @@ export class Database extends BatchedBuckets {
   }
 
   /** Begins to make the file shorter, in steps that the caller makes. Only one at a time. */
-  beginDefragmentation(): Defragmentation {
+  beginDefragmentation(
+    commit: (done: () => void) => void = (done) => this.commit(done),
+  ): Defragmentation {
     return new Defragmentation({
       pageBytes: this.tree.pageBytes,
       sizeBytes: () => this.sizeBytes(),
@@ -331,7 +333,7 @@ export class Database extends BatchedBuckets {
       writer: () => this.writer(),
       commitAlways: (done) => {
         this.forceNextCommit();
-        this.commit(done);
+        commit(done);
       },
     });
   }

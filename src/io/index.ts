@@ -33,9 +33,15 @@ export {
 } from "./object-store.ts";
 export { type Pacing, paced } from "./paced.ts";
 export type { PasswordHasher } from "./password-hasher.ts";
-export { freeMemoryBytes, type GroupMemory, type ProcessMemory } from "./process-memory.ts";
+export {
+  availableMemoryBytes,
+  freeMemoryBytes,
+  type GroupMemory,
+  type ProcessMemory,
+} from "./process-memory.ts";
 export type { Random } from "./random.ts";
 export { ResponsiveClock } from "./responsive-clock.ts";
+export { type RestoreMemory, restoreMemory } from "./restore-memory.ts";
 export { RetryingStore } from "./retrying-store.ts";
 export { askAfterSilence } from "./silence.ts";
 export { scratchDisk, synced, withMethods } from "./syncs.ts";

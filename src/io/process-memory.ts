@@ -23,3 +23,8 @@ export interface ProcessMemory {
 export function freeMemoryBytes(memory: ProcessMemory, limitBytes: number): number {
   return Math.min(limitBytes - memory.residentBytes(), memory.group?.()?.freeBytes ?? limitBytes);
 }
+
+/** Returns the size that the process can reach beside the rest of its control group. */
+export function availableMemoryBytes(memory: ProcessMemory, limitBytes: number): number {
+  return memory.residentBytes() + freeMemoryBytes(memory, limitBytes);
+}

@@ -35,7 +35,7 @@ const VERSION_2: Files = {
 
 export class ControlGroup {
   readonly #files = existsSync(VERSION_1.top) ? VERSION_1 : VERSION_2;
-  readonly #path = join(this.#files.top, `cairn-test-${process.pid}`);
+  readonly #path = join(this.#files.top, `cairn-test-${crypto.randomUUID()}`);
   /** Stands before a command that is to run in the group. */
   readonly join: readonly string[];
 
@@ -44,6 +44,15 @@ export class ControlGroup {
     writeFileSync(join(this.#path, this.#files.limit), String(limitBytes));
     const enter = `echo $$ > ${join(this.#path, "cgroup.procs")} && exec "$@"`;
     this.join = ["sh", "-c", enter, "sh"];
+  }
+
+  processIds(): number[] {
+    return this.#read("cgroup.procs").split("\n").filter(Boolean).map(Number);
+  }
+
+  /** Returns the memory that the kernel cannot drop. */
+  anonymousBytes(): number {
+    return Number(/^(?:total_rss|anon) (\d+)$/m.exec(this.#read("memory.stat"))?.[1]);
   }
 
   hasKilled(): boolean {

@@ -19,6 +19,7 @@ import {
   type Pacing,
   paced,
   type Random,
+  type RestoreMemory,
 } from "../../io/index.ts";
 import { ArchiveProblem } from "./archive-problem.ts";
 import { concatSteps, forEachSlice } from "./slices.ts";
@@ -45,6 +46,8 @@ export interface ObjectTools extends Pacing {
   readonly compression: Compression;
   readonly newDigest: NewDigest;
   readonly random: Random;
+  /** Set for a command, which has the memory limit of its control group. */
+  readonly memory?: RestoreMemory | undefined;
 }
 
 export type DigestTools = Pick<ObjectTools, "newDigest" | "nextTurn">;

@@ -7,6 +7,7 @@ import {
   encodeTxnRequest,
 } from "../../api/index.ts";
 import { EMPTY_BYTES, utf8 } from "../../base/bytes.ts";
+import { MemoryDisk } from "../../io/index.ts";
 import { FaultDisk } from "../../io/testing/fault-disk.ts";
 import { CommandKind, encodeCommand, encodeExpiringWrite } from "../../state/machine/index.ts";
 import { MachineFixture } from "../../state/machine/testing/machine-fixture.ts";
@@ -40,7 +41,7 @@ async function archivedCluster() {
     copy.store.visitHistory(key, Infinity, (revision) => revisions.push(revision) > 0);
     return { revisions, times: copy.times };
   };
-  return { cluster, apply, compact, replay };
+  return { files, cluster, apply, compact, replay };
 }
 
 test("a put with a lease that a compaction has ended stays rejected", async () => {
@@ -75,3 +76,31 @@ test("compacted changes keep their times", async () => {
   expect(cluster.machine.times.secondOf(2)).toBe(0);
   expect((await replay()).times.secondOf(2)).toBe(1);
 });
+
+test.each([true, false])(
+  "a replay drops compacted history only if memory is scarce (%p)",
+  async (isScarce) => {
+    const { files, cluster, apply, compact } = await archivedCluster();
+    const value = new Uint8Array(200_000);
+    for (let i = 1; i <= 50; i++) {
+      await apply(put, encoded(encodePutRequest, { key, value }));
+      if (i % 10 === 0) await compact();
+    }
+    const disk = new MemoryDisk();
+    disk.makeDirectory("data");
+    const sizes = [];
+    const check = () => sizes.push(disk.open("data/db").sizeBytes()) > 0 && isScarce;
+    const { mark } = await restoreDatabase(files, {
+      disk,
+      path: "data/db",
+      moment: { kind: "newest" },
+      timeline: "",
+      memory: { limitBytes: 64 << 20, isInMemory: true, check },
+      onProgress() {},
+      takeOver: async () => null,
+    });
+    expect(mark.revision).toBe(cluster.machine.store.revision());
+    expect(Math.max(...sizes) < 5_000_000).toBe(isScarce);
+    expect(disk.open("data/db").sizeBytes() < 1_500_000).toBe(isScarce);
+  },
+);

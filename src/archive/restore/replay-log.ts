@@ -1,9 +1,8 @@
 /** Applies archived entries to a restored database, up to a moment. */
-import { budget } from "../../base/budget.ts";
 import { NewerFormat } from "../../base/newer-format.ts";
 import { OWN_RELEASE } from "../../base/releases.ts";
 import { Database, META_SCHEDULED_COMPACTION, revisionKey } from "../../database/index.ts";
-import type { Disk, DiskFile } from "../../io/index.ts";
+import type { Disk, DiskFile, RestoreMemory } from "../../io/index.ts";
 import type { CheckpointSource, HistoryPin } from "../../mvcc/index.ts";
 import type { Entry } from "../../raft/index.ts";
 import { type Member, neededRelease } from "../../state/cluster/index.ts";
@@ -21,10 +20,8 @@ import type { Base } from "../format/manifests.ts";
 import { TIME_PRECISION_MS, type TimeFilter } from "../timeline/clock-steps.ts";
 import { type Moment, missingTime } from "../timeline/find-moment.ts";
 import { checkMark } from "./check-mark.ts";
+import { ReplayBatches } from "./replay-batches.ts";
 
-const PAGE_CACHE_BYTES = 256 << 20;
-const COMMIT_WRITES = 100_000;
-const COMMIT_BYTES = 64 << 20;
 /** Bytes of entries that wait for the mark that tells their time. */
 const WAITING_BYTES_MAX = 256 << 20;
 
@@ -33,7 +30,8 @@ export interface ReplayOptions {
   readonly path: string;
   /** Writes the image of a restore into an empty file. */
   readonly fetchImage: (id: string, file: DiskFile) => Promise<void>;
-  readonly pageCacheBytes: number | undefined;
+  readonly pageCacheBytes: number;
+  readonly memory: RestoreMemory | undefined;
   readonly hashSeed: number | undefined;
   readonly keepsHistory: boolean;
   /** Checkpoint of the key index, as of the base or earlier. */
@@ -96,7 +94,8 @@ export async function replayLog(options: ReplayOptions): Promise<Replayed> {
     if (takeOver === undefined) replay.finishCompactions();
     else {
       // A disk that is too small must fail before the previous instance is stopped.
-      database.commitNow();
+      replay.batches.commit(replay.state);
+      replay.batches.shrink(replay.state);
       const rest = await takeOver(replay.state.membership.members());
       if (rest !== null) await apply(rest);
     }
@@ -117,10 +116,7 @@ export async function replayLog(options: ReplayOptions): Promise<Replayed> {
 /** Applies the entry of a restore, and returns the state that replaces the previous one. */
 type Restorer = (entry: Entry, request: RestoreRequest) => Promise<ReplicatedState>;
 
-function openDatabase(
-  file: DiskFile,
-  { pageCacheBytes = PAGE_CACHE_BYTES }: ReplayOptions,
-): Database {
+function openDatabase(file: DiskFile, { pageCacheBytes }: ReplayOptions): Database {
   return Database.open({ file, pageCacheBytes });
 }
 
@@ -151,7 +147,7 @@ async function replaceByImage(
 
 function openState(
   database: Database,
-  { base: { replay }, hashSeed, checkpoint, keepsHistory }: ReplayOptions,
+  { base: { replay }, hashSeed, checkpoint, keepsHistory, memory }: ReplayOptions,
 ): ReplicatedState {
   const { leaseTtlSecondsMin: ttlSecondsMin, previousEtcdVersion } = replay;
   const { newestCommand, version } = neededRelease(database);
@@ -163,6 +159,7 @@ function openState(
     store: {
       ...(hashSeed === undefined ? {} : { hashSeed }),
       ...(checkpoint === undefined ? {} : { checkpoint }),
+      onLoadStep: () => memory?.check?.(),
     },
     previousEtcdVersion,
     keepsWriteTimes: keepsHistory,
@@ -173,6 +170,7 @@ class Replay {
   /** Newest mark whose entries were applied. */
   mark: Mark;
   state: ReplicatedState;
+  readonly batches: ReplayBatches;
   readonly #restore: Restorer;
   readonly #moment: Moment;
   /** Keeps the rows that replayed compactions would remove. They are applied, because later outcomes depend on them. */
@@ -201,9 +199,10 @@ class Replay {
 
   constructor(
     state: ReplicatedState,
-    { base, moment, keepsHistory, isTrusted }: ReplayOptions,
+    { base, moment, keepsHistory, isTrusted, memory }: ReplayOptions,
     restore: Restorer,
   ) {
+    this.batches = new ReplayBatches(memory);
     this.#restore = restore;
     this.#isTrusted = isTrusted;
     const isUndated = !isTrusted(base.mark);
@@ -320,13 +319,8 @@ class Replay {
   }
 
   finishCompactions(): void {
-    const { store, database } = this.state;
-    // A sweep looks at durable rows only.
-    database.commitNow();
-    while (store.isCompacting() && !store.isCompactionPinned()) {
-      budget.renew();
-      store.compactionStep();
-    }
+    const { database } = this.state;
+    this.batches.finishCompactions(this.state);
     if (this.#history === null) return;
     // This makes the pinned history readable for whoever opens the file.
     const { compactRevision } = this.#history;
@@ -402,7 +396,7 @@ class Replay {
   async #applyTo(index: number): Promise<void> {
     let at = 0;
     for (; at < this.#waiting.length; at++) {
-      const { stateMachine, database } = this.state;
+      const { stateMachine } = this.state;
       const entry = this.#waiting[at]!;
       if (entry.index > index) break;
       this.isDone = this.#isReached();
@@ -420,9 +414,7 @@ class Replay {
         continue;
       }
       stateMachine.applyNow(entry);
-      if (database.pendingWrites() > COMMIT_WRITES || database.pendingBytes() > COMMIT_BYTES) {
-        database.commitNow();
-      }
+      this.batches.onApplied(this.state);
     }
     this.#waiting.splice(0, at);
     this.#raiseBefore(index);

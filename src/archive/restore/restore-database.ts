@@ -5,12 +5,13 @@
  */
 import { equalBytes } from "../../base/bytes.ts";
 import { CheckpointFile, findCorruption } from "../../database/index.ts";
-import { type Disk, type DiskFile, paced } from "../../io/index.ts";
+import { type Disk, type DiskFile, paced, type RestoreMemory } from "../../io/index.ts";
 import type { Member } from "../../state/cluster/index.ts";
 import type { ReplicatedState } from "../../state/machine/index.ts";
 import { chooseTimelines } from "../catalog/choose-timeline.ts";
 import type { ArchiveFiles } from "../format/archive-files.ts";
 import { ArchiveProblem, isDamage, MissingMoment } from "../format/archive-problem.ts";
+import { bufferSizes } from "../format/buffer-sizes.ts";
 import { digestOf } from "../format/envelope.ts";
 import { readImage } from "../format/images.ts";
 import type { Mark } from "../format/log-object.ts";
@@ -49,7 +50,9 @@ export interface RestoreOptions {
    * state in memory will be used.
    */
   readonly hashSeed?: number;
-  /** Memory for pages of the database; 256 MiB unless set. */
+  /** The default is that of the archive's tools. */
+  readonly memory?: RestoreMemory;
+  /** Maximum memory for pages of the database; 256 MiB unless set. */
   readonly pageCacheBytes?: number;
   /** Parts that are fetched at once; 8 unless set. */
   readonly fetchesAtOnce?: number;
@@ -87,7 +90,8 @@ export async function restoreDatabase(
   archive: ArchiveFiles,
   options: RestoreOptions,
 ): Promise<Restored> {
-  const { disk, path, moment, onProgress, takeOver, pageCacheBytes } = options;
+  const { disk, path, moment, onProgress, takeOver, memory = archive.tools.memory } = options;
+  const sizes = bufferSizes(memory?.limitBytes);
   const caveats: string[] = [];
   const located =
     options.timeline === ""
@@ -108,12 +112,13 @@ export async function restoreDatabase(
     path,
     fetchImage: (id, file) =>
       fetchImage(archive, imagePrefix(clusterOf(timeline), id), file, options),
-    pageCacheBytes,
+    pageCacheBytes: Math.min(sizes.pageCacheBytes, options.pageCacheBytes ?? Infinity),
+    memory,
     hashSeed: options.hashSeed,
     keepsHistory: options.keepsHistory === true,
     checkpoint,
     base,
-    log: readLog(archive, timeline, log, number),
+    log: readLog(archive, timeline, log, number, sizes.downloadBytes),
     moment,
     isTrusted,
     storedMs: log.files.at(-1)?.modifiedMs ?? 0,
@@ -128,7 +133,10 @@ export async function restoreDatabase(
       (async (members) => {
         isApplied = true;
         const listing = await takeOver(members, { end, base, begun });
-        return listing && readLog(archive, timeline, logAfter(listing, number), number);
+        return (
+          listing &&
+          readLog(archive, timeline, logAfter(listing, number), number, sizes.downloadBytes)
+        );
       }),
   })
     .catch((error) => {
@@ -180,7 +188,7 @@ async function fetchBase(
   timelines: readonly string[],
   options: RestoreOptions,
 ): Promise<FoundMoment> {
-  const { disk, path, moment, onDamage = () => {} } = options;
+  const { disk, path, moment, memory = archive.tools.memory, onDamage = () => {} } = options;
   const fetchTo = async (filePath: string, found: FoundMoment, stored: StoredFile) => {
     const file = disk.open(filePath, { create: true });
     try {
@@ -192,6 +200,10 @@ async function fetchBase(
     }
   };
   const indexPath = indexPathOf(path);
+  const nextTurn = (): Promise<void> => {
+    memory?.check?.();
+    return archive.tools.nextTurn();
+  };
   let damage: ArchiveProblem | null = null;
   for await (const found of findMoment(archive, moment, timelines)) {
     const { base } = found;
@@ -204,7 +216,7 @@ async function fetchBase(
       // A timeline that begins with the first entry has an empty file as its base.
       if (base.sizeBytes === 0) return found;
       // The digests also match a database that was corrupt when an earlier release archived it.
-      const problem = await paced(archive.tools, findCorruption(disk, path));
+      const problem = await paced({ nextTurn }, findCorruption(disk, path));
       if (problem === null) return found;
       throw new ArchiveProblem(`the base at entry ${base.mark.index} is corrupt: ${problem}`);
     } catch (error) {
@@ -234,8 +246,12 @@ async function fetchFile(
   { sizeBytes, digests }: StoredFile,
   readPart: (digest: Uint8Array) => Promise<Uint8Array>,
   file: DiskFile,
-  { onProgress, fetchesAtOnce = FETCHES_AT_ONCE }: RestoreOptions,
+  { onProgress, memory = archive.tools.memory, fetchesAtOnce = FETCHES_AT_ONCE }: RestoreOptions,
 ): Promise<void> {
+  const fitting = Math.max(
+    1,
+    Math.floor(bufferSizes(memory?.limitBytes).downloadBytes / partBytes),
+  );
   const buffer = new Uint8Array(partBytes);
   let done = 0;
   const isThere = (number: number): boolean => {
@@ -243,11 +259,12 @@ async function fetchFile(
     return equalBytes(digestOf(archive.tools, salt, buffer.subarray(0, got)), digests[number]!);
   };
   if (file.sizeBytes() > sizeBytes) file.truncate(sizeBytes);
-  await forEachPart(digests.length, fetchesAtOnce, async (number) => {
+  await forEachPart(digests.length, Math.min(fetchesAtOnce, fitting), async (number) => {
     if (!isThere(number)) {
       const bytes = await readPart(digests[number]!);
       file.writeAt(bytes, 0, bytes.length, number * partBytes);
     }
+    memory?.check?.();
     await onProgress("base", ++done / digests.length);
   });
   file.syncNow();

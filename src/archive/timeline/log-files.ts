@@ -44,13 +44,14 @@ export async function* readLog(
   timeline: string,
   log: LogFiles,
   number: number,
+  aheadBytesMax: number = Number.POSITIVE_INFINITY,
 ): AsyncGenerator<ReadLogObject> {
   let reached = number;
   let left = log;
   let digest: Uint8Array | null = null;
   for (;;) {
     try {
-      for await (const object of readFiles(archive, left.files, reached)) {
+      for await (const object of readFiles(archive, left.files, reached, aheadBytesMax)) {
         // Another cluster with the same id may have written here, for example before a late mount.
         if (digest !== null && !equalBytes(digest, object.previousDigest)) {
           throw new ArchiveProblem(
@@ -78,11 +79,16 @@ async function* readFiles(
   archive: ArchiveFiles,
   files: readonly LogFile[],
   number: number,
+  aheadBytesMax: number,
 ): AsyncGenerator<ReadLogObject> {
   const reads: Promise<Uint8Array>[] = [];
-  for (let at = 0; at < files.length; at++) {
+  let aheadBytes = 0;
+  for (let at = 0; at < files.length; aheadBytes -= files[at++]!.bytes) {
     while (reads.length < READ_AHEAD && at + reads.length < files.length) {
-      const read = archive.read(files[at + reads.length]!.name);
+      const { name, bytes } = files[at + reads.length]!;
+      if (reads.length > 0 && aheadBytes + bytes > aheadBytesMax) break;
+      aheadBytes += bytes;
+      const read = archive.read(name);
       // A failure is thrown when its turn comes.
       read.catch(() => {});
       reads.push(read);

@@ -5,13 +5,13 @@
  */
 import { DiskError } from "../../io/index.ts";
 import { ArchiveProblem, isArchiveError } from "../format/archive-problem.ts";
+import { bufferSizes } from "../format/buffer-sizes.ts";
 import { WriterState } from "../format/log-object.ts";
 import { Ownership } from "../timeline/ownership.ts";
 import { TakenOver } from "../timeline/taken-over.ts";
 import type { Position } from "../timeline/timeline-end.ts";
 import type { ArchiverOptions } from "./archiver-options.ts";
 import { type ArchiverParts, ArchiverState, isWriter } from "./archiver-parts.ts";
-import { bufferSizes } from "./buffer-sizes.ts";
 import { applyLimit, isOwner, isReady } from "./fence.ts";
 import { LogSteps } from "./log-steps.ts";
 import { Maintenance } from "./maintenance.ts";

@@ -6,14 +6,14 @@
 import { type Clock, DiskError, pause, type StoredObject } from "../../io/index.ts";
 import type { ArchiveFiles } from "../format/archive-files.ts";
 import { ArchiveProblem } from "../format/archive-problem.ts";
+import { type BufferSizes, bufferSizes } from "../format/buffer-sizes.ts";
 import { FormatVersion, ObjectKind } from "../format/envelope.ts";
 import { type Base, encodeBase, NO_FILE } from "../format/manifests.ts";
 import { baseName, type Listing, partName } from "../format/names.ts";
 import { logAfter } from "../timeline/log-files.ts";
 import type { FileImage, LogSource } from "../timeline/log-source.ts";
 import { endOfTimeline, type Position } from "../timeline/timeline-end.ts";
-import { bufferSizes } from "./buffer-sizes.ts";
-import { FileUploader, PART_BYTES } from "./file-uploader.ts";
+import { FileUploader } from "./file-uploader.ts";
 
 /** Log after which a base is due, however small the database is. */
 const LOG_BYTES_MIN = 64 << 20;
@@ -84,9 +84,9 @@ export class BaseWriter {
     archive: ArchiveFiles,
     source: BaseSource,
     clock: Clock,
-    uploads: number = bufferSizes().uploads,
+    sizes: BufferSizes = bufferSizes(archive.tools.memory?.limitBytes),
   ) {
-    this.#uploader = new FileUploader(archive, clock, uploads);
+    this.#uploader = new FileUploader(archive, clock, sizes);
     this.#archive = archive;
     this.#source = source;
     this.#clock = clock;
@@ -123,12 +123,14 @@ export class BaseWriter {
       const base = {
         mark,
         logNumber,
-        partBytes: PART_BYTES,
+        partBytes: this.#uploader.partBytes,
         salt,
         ...(await upload(image)),
         index: checkpoint === null ? NO_FILE : await upload(checkpoint),
         replay: this.#source.replay,
       };
+      // An open image keeps freed pages from being reused, and the wait may include slow listings.
+      this.#closeImages();
       if (!(await this.#isArchived(end, index))) return false;
       await beforeManifest?.(index);
       const version = isOfCopy ? FormatVersion.copy : FormatVersion.plain;

@@ -1,12 +1,12 @@
 /** Uploads a file in parts that are named by their digests, for bases and for the images of restores. */
 import { Backoff, type Clock, ObjectStoreError, paced, pause } from "../../io/index.ts";
 import type { ArchiveFiles } from "../format/archive-files.ts";
+import type { BufferSizes } from "../format/buffer-sizes.ts";
 import { ObjectKind, pacedDigestOf, sealObject } from "../format/envelope.ts";
 import type { StoredFile } from "../format/manifests.ts";
 import { forEachPart, forEachSlice } from "../format/slices.ts";
 import type { FileImage } from "../timeline/log-source.ts";
 
-export const PART_BYTES = 4 << 20;
 const SALT_BYTES = 32;
 const RETRY_MS = 250;
 const RETRY_MS_MAX = 10_000;
@@ -17,11 +17,13 @@ type ReadableFile = Pick<FileImage, "totalBytes" | "readAt">;
 export class FileUploader {
   /** Once this is set, no file is read and no request is retried. */
   isStopped = false;
+  readonly partBytes: number;
   readonly #archive: ArchiveFiles;
   readonly #clock: Clock;
   readonly #uploads: number;
 
-  constructor(archive: ArchiveFiles, clock: Clock, uploads: number) {
+  constructor(archive: ArchiveFiles, clock: Clock, { uploads, partBytes }: BufferSizes) {
+    this.partBytes = partBytes;
     this.#archive = archive;
     this.#clock = clock;
     this.#uploads = uploads;
@@ -40,11 +42,11 @@ export class FileUploader {
     partName: (digest: Uint8Array) => string,
   ): Promise<StoredFile> {
     const { totalBytes: sizeBytes } = image;
-    const digests: Uint8Array[] = new Array(Math.ceil(sizeBytes / PART_BYTES));
+    const digests: Uint8Array[] = new Array(Math.ceil(sizeBytes / this.partBytes));
     // Parts are read one after the other, because a database verifies its pages in sequence.
     let reading: Promise<Uint8Array | null> = Promise.resolve(null);
     await forEachPart(digests.length, this.#uploads, async (number) => {
-      reading = reading.then(() => this.#readPart(image, number * PART_BYTES));
+      reading = reading.then(() => this.#readPart(image, number * this.partBytes));
       const part = await reading;
       if (part === null) return;
       const digest = await pacedDigestOf(this.#archive.tools, salt, part);
@@ -57,7 +59,7 @@ export class FileUploader {
   /** Reads a part in slices, with other work in between. Returns null once stopped. */
   async #readPart(image: ReadableFile, start: number): Promise<Uint8Array | null> {
     if (this.isStopped) return null;
-    const part = new Uint8Array(Math.min(PART_BYTES, image.totalBytes - start));
+    const part = new Uint8Array(Math.min(this.partBytes, image.totalBytes - start));
     const reading = forEachSlice([part], (slice, at) => {
       if (!this.isStopped) image.readAt(start + at, slice);
     });

@@ -8,6 +8,7 @@ import { Backoff, ObjectStoreError, pause } from "../../io/index.ts";
 import { markCurrent, readCurrent } from "../catalog/current-timeline.ts";
 import { maySucceed } from "../catalog/succession.ts";
 import { isArchiveError } from "../format/archive-problem.ts";
+import type { BufferSizes } from "../format/buffer-sizes.ts";
 import type { Timeline } from "../format/manifests.ts";
 import { type BaseFile, clusterOf, type Listing, type LogFile, partsOf } from "../format/names.ts";
 import { PeriodicPruner, type PrunerDeps } from "../retention/periodic-pruner.ts";
@@ -20,7 +21,6 @@ import { findMissing } from "../timeline/restorability.ts";
 import { TakenOver } from "../timeline/taken-over.ts";
 import { OWNERSHIP_LEASE_MS, type Position } from "../timeline/timeline-end.ts";
 import { BaseWriter, isBaseDue } from "./base-writer.ts";
-import type { BufferSizes } from "./buffer-sizes.ts";
 import { LogMerger } from "./log-merger.ts";
 
 const AUDIT_MS = 300_000;
@@ -94,7 +94,7 @@ export class Maintenance {
   constructor(deps: MaintenanceDeps) {
     const { archive, source, clock, sizes } = deps;
     this.#deps = deps;
-    this.bases = new BaseWriter(archive, source, clock, sizes.uploads);
+    this.bases = new BaseWriter(archive, source, clock, sizes);
     this.#merger = new LogMerger(archive, sizes.mergedBytes, (reason) =>
       this.noteCorruption(reason),
     );

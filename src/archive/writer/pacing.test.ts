@@ -2,10 +2,10 @@ import { expect, test } from "bun:test";
 import { FaultStore } from "../../io/testing/fault-store.ts";
 import { SimClock } from "../../io/testing/sim-clock.ts";
 import { ArchiveFiles } from "../format/archive-files.ts";
+import { bufferSizes } from "../format/buffer-sizes.ts";
 import type { ObjectTools } from "../format/envelope.ts";
 import { TEST_TOOLS } from "../testing/archived-log.ts";
 import { appendObject, endOfTimeline } from "../timeline/timeline-end.ts";
-import { bufferSizes } from "./buffer-sizes.ts";
 
 const TIMELINE = "0000000000000005-0001";
 

@@ -1,11 +1,11 @@
 /** Stores the image of a restore, which must be in the archive before its log entry is proposed. */
 import type { Disk } from "../../io/index.ts";
 import type { ArchiveFiles } from "../format/archive-files.ts";
+import { bufferSizes } from "../format/buffer-sizes.ts";
 import { ObjectKind } from "../format/envelope.ts";
 import { encodeImage } from "../format/images.ts";
 import { imageManifestName, imagePartName, imagePrefix } from "../format/names.ts";
-import { bufferSizes } from "./buffer-sizes.ts";
-import { FileUploader, PART_BYTES } from "./file-uploader.ts";
+import { FileUploader } from "./file-uploader.ts";
 
 export interface ImageUpload {
   readonly clusterId: bigint;
@@ -14,6 +14,7 @@ export interface ImageUpload {
   readonly path: string;
   /** See `StoredImage.revisionGap`. */
   readonly revisionGap: number;
+  readonly memoryLimitBytes?: number;
   /** Called often, with a fraction from 0 to 1. It may throw to abandon the upload. */
   readonly onProgress?: (fraction: number) => void;
 }
@@ -21,10 +22,10 @@ export interface ImageUpload {
 /** Throws ObjectStoreError, DiskError. */
 export async function storeImage(
   archive: ArchiveFiles,
-  { clusterId, id, disk, path, revisionGap, onProgress }: ImageUpload,
+  { clusterId, id, disk, path, revisionGap, memoryLimitBytes, onProgress }: ImageUpload,
 ): Promise<void> {
   const prefix = imagePrefix(clusterId, id);
-  const uploader = new FileUploader(archive, archive.clock, bufferSizes().uploads);
+  const uploader = new FileUploader(archive, archive.clock, bufferSizes(memoryLimitBytes));
   const file = disk.open(path, { readOnly: true });
   try {
     const totalBytes = file.sizeBytes();
@@ -40,7 +41,7 @@ export async function storeImage(
     const manifest = encodeImage({
       wallMs,
       sizeBytes,
-      partBytes: PART_BYTES,
+      partBytes: uploader.partBytes,
       salt,
       digests,
       revisionGap,

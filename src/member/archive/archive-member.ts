@@ -2,6 +2,7 @@
 
 import { AccessCheck, type ArchiveFiles } from "../../archive/index.ts";
 import { endsWithClients } from "../../base/embedding.ts";
+import { availableMemoryBytes } from "../../io/index.ts";
 import type { MemberOptions } from "../../server/index.ts";
 import { type ArchivedStart, Takeover } from "../data/take-over.ts";
 import type { Environment } from "../platform.ts";
@@ -118,7 +119,9 @@ export class MemberArchive {
       confirmsReads: config["archive-sync-reads"],
       retentionMs: config["archive-retention"],
       objectsPerMerge: this.#environment.objectsPerMerge ?? OBJECTS_PER_MERGE,
-      memoryLimitBytes,
+      memoryLimitBytes: config["in-memory"]
+        ? availableMemoryBytes(member.options.memory, memoryLimitBytes)
+        : memoryLimitBytes,
       proofIntervalMs: canRestore ? config["archive-restore-test-interval"] : 0,
       restoreCopy: (timeline, state, signal) =>
         restoreCopy({ config, member, program: program!, timeline, state, signal }),

@@ -11,7 +11,8 @@ import {
   openObjectStore,
   zstd,
 } from "../../io/bun/index.ts";
-import { type Clock, type Logger, RetryingStore } from "../../io/index.ts";
+import { type Clock, type Logger, RetryingStore, restoreMemory } from "../../io/index.ts";
+import { processMemory, systemLimit } from "../runtime/system-memory.ts";
 
 /** Values of the flags; empty if they are not given. */
 export interface ArchivePlace {
@@ -52,7 +53,16 @@ export async function openArchiveAt(
   const keys = source === null ? null : await KeyList.open(source, clock, logger);
   if (typeof keys === "string") return `--archive-key-${source!.kind}: ${keys}`;
   const nextTurn = (): Promise<void> => new Promise((resolve) => clock.soon(resolve));
-  const tools = { compression: zstd, newDigest: newBunDigest, random: new BunRandom(), nextTurn };
+  const memory = isCommand
+    ? restoreMemory({ memory: processMemory(), memoryLimitBytes: systemLimit() })
+    : undefined;
+  const tools = {
+    compression: zstd,
+    newDigest: newBunDigest,
+    random: new BunRandom(),
+    nextTurn,
+    memory,
+  };
   const store = new EncryptedStore(new RetryingStore(plain, clock, tools.random), keys, tools);
   return { files: new ArchiveFiles(store, tools, clock), store, keyId: keys?.ids().at(-1) ?? null };
 }

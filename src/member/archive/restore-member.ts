@@ -18,7 +18,7 @@ import {
 } from "../../archive/index.ts";
 import { REPLACED_MEMBER } from "../../base/member-paths.ts";
 import { DatabaseImage } from "../../database/index.ts";
-import { ObjectStoreError } from "../../io/index.ts";
+import { ObjectStoreError, restoreMemory } from "../../io/index.ts";
 import type { Identity } from "../../self-managed/index.ts";
 import type { EarlierState, MemberOptions } from "../../server/index.ts";
 import {
@@ -140,6 +140,7 @@ async function restoreFrom(
     path,
     moment: { kind: "newest" },
     timeline,
+    memory: restoreMemory(options),
     hashSeed: options.random.uint32(),
     onDamage: ({ message }) => {
       corruption ??= message;

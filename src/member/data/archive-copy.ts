@@ -20,7 +20,7 @@ import {
 import { runSteps } from "../../base/budget.ts";
 import { ENTRY_COMMAND } from "../../base/entry-kind.ts";
 import { memberPaths } from "../../base/member-paths.ts";
-import { attempt } from "../../io/index.ts";
+import { attempt, restoreMemory } from "../../io/index.ts";
 import type { Entry } from "../../raft/index.ts";
 import type { MemberOptions } from "../../server/index.ts";
 import { checkSpace, fetchedPath, readMarkers, StartProblem } from "../../storage/index.ts";
@@ -169,6 +169,7 @@ async function restore(
       timeline,
       moment,
       pageCacheBytes,
+      memory: restoreMemory(options),
       hashSeed: options.random.uint32(),
       onProgress: () => new Promise<void>((resolve) => clock.soon(resolve)).then(checkMayContinue),
     });

@@ -19,7 +19,7 @@ export function restorePorts(
   restoreInChild?: RestoreArchive["restore"],
 ): RestorePorts {
   const { clusterId } = member;
-  const { clock, random } = member.options;
+  const { clock, random, memoryLimitBytes } = member.options;
   // The last commit of an image syncs the whole file in the background.
   const disk = scratchDisk(member.options.disk);
   const nextTurn = (): Promise<void> => new Promise((resolve) => clock.soon(resolve));
@@ -29,6 +29,8 @@ export function restorePorts(
   const restoreInProcess: RestoreArchive["restore"] = async (moment, path, onProgress) => {
     const { mark, caveat } = await restoreDatabase(files, {
       ...IN_PROCESS,
+      // The guard of a running member collects the garbage.
+      memory: { limitBytes: memoryLimitBytes },
       disk,
       path,
       moment: "wallMs" in moment ? { kind: "time", ...moment } : { kind: "revision", ...moment },
@@ -44,7 +46,8 @@ export function restorePorts(
   };
   const archive: RestoreArchive = {
     restore: restoreInChild ?? restoreInProcess,
-    storeImage: (image, onProgress) => storeImage(files, { ...image, clusterId, disk, onProgress }),
+    storeImage: (image, onProgress) =>
+      storeImage(files, { ...image, clusterId, disk, memoryLimitBytes, onProgress }),
     removeImage: (id) => removeImage(files, clusterId, id),
   };
   return { buildImage: build, archive };

@@ -1,12 +1,10 @@
 /** Memory limit of the member: the flag's value, or the limit of the control group. */
-import { readFileSync } from "node:fs";
 import { byteSizeText } from "../../base/byte-size.ts";
-import { BunProcessMemory } from "../../io/bun/index.ts";
 import { freeMemoryBytes } from "../../io/index.ts";
 import { type MemberOptions, pageCacheShare } from "../../server/index.ts";
 import { ConfigProblem } from "../settings/config-problem.ts";
 import type { Config } from "../settings/flag-table.ts";
-import { controlGroupLimit, controlGroupMemory } from "./control-group-limit.ts";
+import { processMemory, systemLimit } from "./system-memory.ts";
 
 /** Smallest useful limit. The runtime with an empty store already takes more than half of it. */
 const LIMIT_BYTES_MIN = 128 * 1024 * 1024;
@@ -38,20 +36,4 @@ export function memoryLimitOf(config: Config): number | ConfigProblem {
 /** Returns how much more the control group can hold, or Infinity if it has no limit. */
 export function controlGroupFreeBytes(): number {
   return freeMemoryBytes(processMemory(), systemLimit());
-}
-
-function processMemory(): BunProcessMemory {
-  return new BunProcessMemory(() => controlGroupMemory(readText));
-}
-
-function systemLimit(): number {
-  return controlGroupLimit(readText);
-}
-
-function readText(path: string): string | null {
-  try {
-    return readFileSync(path, "utf8");
-  } catch {
-    return null; // the control group has the other version, or the system is not Linux
-  }
 }

@@ -104,13 +104,19 @@ export class GarbageCollector {
   }
 
   /** Runs the collection that is due at this memory use, if any, and returns the memory use after it. */
-  collectIfDue(bytes: number, own: MemoryMarks, inGroup: MemoryMarks): number {
+  collectIfDue(
+    bytes: number,
+    own: MemoryMarks,
+    inGroup: MemoryMarks,
+    ofStore?: MemoryMarks,
+  ): number {
     this.leftBytes = Math.min(this.leftBytes, bytes);
     // Other processes may fill the group permanently, so only growth justifies a collection for it.
     const helpsGroup =
       bytes >= inGroup.nearBytes &&
       this.isWorthwhile(bytes, GARBAGE_BYTES_MAX, GROUP_PAUSES[inGroup.pressureOf(bytes)]);
-    if (helpsGroup || this.#shouldCollect(bytes, own)) return this.collect();
+    if (helpsGroup || (ofStore && this.#mayEndShortage(bytes, ofStore))) return this.collect();
+    if (this.#shouldCollect(bytes, own)) return this.collect();
     if (this.#hasGrown(bytes, own.limitBytes, inGroup.limitBytes)) this.#collectYoung();
     return bytes;
   }
@@ -176,6 +182,12 @@ export class GarbageCollector {
     if (bytes - this.#youngBytes < limitBytes * LOOK_GROWTH_PART) return false;
     this.#youngBytes = bytes;
     return true;
+  }
+
+  /** The marks that limit the store count like the member's own, except while nothing happens. */
+  #mayEndShortage(bytes: number, marks: MemoryMarks): boolean {
+    const hasGrown = bytes - this.leftBytes >= marks.limitBytes * LOOK_GROWTH_PART;
+    return (hasGrown || this.awaitedMs > this.#collectedMs) && this.#shouldCollect(bytes, marks);
   }
 
   #collectYoung(): void {

@@ -16,16 +16,18 @@
  * The memory above the third mark is for work that cannot be refused, such as applying entries that
  * other members have committed.
  */
-import {
-  type CallContext,
-  type EtcdError,
-  errMemoryFull,
-  errMemoryLimit,
-} from "../../api/index.ts";
+import { type CallContext, EtcdError, errMemoryFull, errMemoryLimit } from "../../api/index.ts";
 import { AskerShares } from "./asker-shares.ts";
 import { MemoryMonitor } from "./memory-monitor.ts";
 
 const LOG_INTERVAL_MS = 10_000;
+
+const errGroupFull = new EtcdError(
+  errMemoryFull.code,
+  `${errMemoryLimit.message}: the member has reached its memory limit, which it shares with its program; ` +
+    "delete keys, or give the container more memory",
+  errMemoryFull.retryMs,
+);
 
 /** The part of a call that the guard needs: the client's address. */
 type Asking = { readonly context: Pick<CallContext, "peerAddress"> };
@@ -57,6 +59,14 @@ export class MemoryGuard extends MemoryMonitor {
     if (this.pressureWith(bytes) < 3) return null;
     this.refusedCount++;
     return errMemoryFull;
+  }
+
+  /** Like `refuse`, for a write that makes the store larger. */
+  refuseWrite(call: Asking, growthBytes: number): EtcdError | null {
+    const error = this.refuse(call, growthBytes);
+    if (error !== null || !this.growth.isExceeded) return error;
+    this.refusedCount++;
+    return errGroupFull;
   }
 
   #refuse({ context }: Asking, growthBytes: number, sparedMarks: 0 | 1): EtcdError | null {

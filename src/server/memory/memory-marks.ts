@@ -22,6 +22,9 @@ const NEAR_MARK = 3 / 2;
  * could need more, writes are rejected that much earlier.
  */
 const DELETION_PART = 1 / 4;
+/** Size of the smallest program, beside which a member has the same margin as if it were alone. */
+const PROGRAM_BYTES = 20 * MIB;
+const PROGRAM_MARGIN_BYTES_MIN = 24 * MIB;
 
 /** Number of marks that the memory has passed. */
 export type Pressure = 0 | 1 | 2 | 3;
@@ -58,6 +61,12 @@ export function marksInGroup(group: GroupMemory | null, ownBytes: number): Memor
   const leftBytes = group.freeBytes + ownBytes;
   const marginBytes = Math.max(MARGIN_BYTES_MIN, leftBytes * MARGIN_PART);
   return new MemoryMarks(leftBytes, 0, Math.min(marginBytes, marginOf(group.limitBytes)));
+}
+
+/** Returns the marks that limit a store to the memory that its program leaves. The program needs a margin too. */
+export function marksBesideProgram(leftBytes: number, deletionBytes: number = 0): MemoryMarks {
+  const marginBytes = Math.max(marginOf(leftBytes + PROGRAM_BYTES), PROGRAM_MARGIN_BYTES_MIN);
+  return new MemoryMarks(leftBytes, deletionBytes, marginBytes);
 }
 
 function marginOf(limitBytes: number): number {

@@ -1,7 +1,7 @@
 /**
  * Measures the memory of the whole process, because no sum of parts would count the runtime and its garbage, and
  * shrinks the shares as it gets scarce. Other processes in the control group only shrink the caches, because they may
- * hold their memory permanently.
+ * hold their memory permanently. `growth-limit.ts` has the one exception.
  */
 import { budget } from "../../base/budget.ts";
 import type { Clock, Logger, ProcessMemory, Timer } from "../../io/index.ts";
@@ -12,7 +12,8 @@ import {
   LOOK_GROWTH_PART,
 } from "./garbage-collector.ts";
 import { GroupWatch } from "./group-watch.ts";
-import { MemoryMarks, type Pressure } from "./memory-marks.ts";
+import { GrowthLimit } from "./growth-limit.ts";
+import { MemoryMarks, marksBesideProgram, type Pressure } from "./memory-marks.ts";
 import { divideMemory, FIRST_MARK_DIVISOR, type MemoryShares } from "./memory-shares.ts";
 
 /**
@@ -39,6 +40,8 @@ export interface MemoryParts {
   readonly deletionBytes?: () => number;
   /** True if the stored values are in memory, too. */
   readonly isInMemory?: boolean;
+  /** Returns the memory that the store takes. It is set if the rest of the control group limits that. */
+  readonly storeBytes?: (() => number) | undefined;
   readonly clock: Clock;
   readonly logger: Logger;
 }
@@ -46,6 +49,7 @@ export interface MemoryParts {
 export abstract class MemoryMonitor {
   /** Called repeatedly while `crowdedGroupBytes` is set, because the group can fill up without any write. */
   onCrowded: () => void = () => {};
+  growth = new GrowthLimit();
   protected readonly parts: MemoryParts;
   protected readonly collector: GarbageCollector;
   protected pressure: Pressure = 0;
@@ -88,7 +92,7 @@ export abstract class MemoryMonitor {
   /** Returns whether the member rejects at least some writes. */
   isShort(): boolean {
     this.note();
-    return this.pressure >= 1;
+    return this.pressure >= 1 || this.growth.isExceeded;
   }
 
   /** Returns how much memory must be freed before the member accepts all writes again. */
@@ -125,7 +129,7 @@ export abstract class MemoryMonitor {
   /** Returns whether the member rejects all writes that need memory. */
   isFull(): boolean {
     this.note();
-    return this.pressure >= 2;
+    return this.pressure >= 2 || this.growth.isExceeded;
   }
 
   /** Returns whether even responses must wait, because only the memory above the last mark is left. */
@@ -208,6 +212,7 @@ export abstract class MemoryMonitor {
     });
     this.#marks = new MemoryMarks(limitBytes);
     this.#group.reset();
+    this.growth = new GrowthLimit();
     this.#nextLookMs = 0;
     this.pressure = 0;
     this.#divide();
@@ -230,11 +235,14 @@ export abstract class MemoryMonitor {
     this.#nextLookMs = nowMs + LOOK_INTERVAL_MS;
     this.#grownBytes = 0;
     this.#lookedUnits = budget.total;
-    const marks = new MemoryMarks(this.limitBytes, parts.deletionBytes?.());
+    const deletionBytes = parts.deletionBytes?.();
+    const marks = new MemoryMarks(this.limitBytes, deletionBytes);
     this.#marks = marks;
     const residentBytes = parts.memory.residentBytes();
     this.#group.update(residentBytes, nowMs);
-    const bytes = collector.collectIfDue(residentBytes, marks, this.#group.marks);
+    const storeMarks =
+      parts.storeBytes && marksBesideProgram(this.#group.marks.limitBytes, deletionBytes);
+    const bytes = collector.collectIfDue(residentBytes, marks, this.#group.marks, storeMarks);
     const isPressed = marks.pressureOf(bytes) > 0 || this.#group.marks.pressureOf(bytes) > 0;
     if (isPressed && bytes > this.#seenBytes) this.#lookSoon();
     this.#seenBytes = bytes;
@@ -243,6 +251,14 @@ export abstract class MemoryMonitor {
     const cachePart = 1 / SHARE_DIVISORS[this.#cachePressure()];
     if (this.pressure !== before || cachePart !== this.#shares.pageCachePart) this.#divide();
     if (this.pressure !== before && this.pressure > 0) this.onPressure(bytes, nowMs);
+    if (storeMarks !== undefined) {
+      this.growth.update(
+        parts.storeBytes!(),
+        collector.leftBytes,
+        this.#group.limitBytes,
+        storeMarks,
+      );
+    }
     if (this.crowdedGroupBytes() !== null) this.onCrowded();
   }
 

@@ -81,6 +81,7 @@ test("writes wait for the memory that a long compaction takes", () => {
     isShort: () => true,
     mayBeNearLimit: () => true,
     excessBytes: () => MIB,
+    growth: { isExceeded: false },
     crowdedGroupBytes: () => null,
     noteWaiting() {},
   };
@@ -208,6 +209,7 @@ describe("under a limit of 6,400 bytes", () => {
     };
     const clock = new SimClock();
     const memory = gettersOf(facts, {
+      growth: { isExceeded: false },
       limitBytes: 6400,
       isShort: () => facts.excessBytes > 0,
       noteWaiting: mock(),
@@ -383,4 +385,42 @@ describe("under a limit of 6,400 bytes", () => {
     expect(history.isReliefExpected()).toBe(waits);
     expect(memory.noteWaiting).toHaveBeenCalledTimes(waits ? 2 : 1);
   });
+});
+
+function startOpened(limitMib, memory) {
+  return new MemberWorld({
+    compactsWhenFull: true,
+    isInMemory: true,
+    embedding: "opened",
+    memoryLimitBytes: limitMib * MIB,
+    memory,
+  }).start();
+}
+
+test("a small store of open is overwritten without end beside a large program, but not filled", () => {
+  const group = () => ({ limitBytes: 128 * MIB, freeBytes: 10 * MIB });
+  const memory = { residentBytes: () => 40 * MIB, group, collect() {} };
+  const world = startOpened(128, memory);
+  const put = (key) => {
+    world.run(100);
+    return errorOf(world, world.put(key, "x".repeat(100_000)));
+  };
+  for (let i = 0; i < 60; i++) expect(put("key")).toBeNull();
+  let count = 0;
+  while (count < 60 && put(`key${count}`) === null) count++;
+  expect(count).toBeWithin(5, 30);
+  expect(put("key").message).toContain("shares with its program");
+});
+
+test("the writes to a store of open pause while their garbage fills the control group", () => {
+  let ownMib = 80;
+  const group = () => ({ limitBytes: 512 * MIB, freeBytes: (90 - ownMib) * MIB });
+  const world = startOpened(512, { residentBytes: () => ownMib * MIB, group, collect() {} });
+  const { store } = world.member.state;
+  const [revision, call] = [store.revision(), world.put("key")];
+  world.run(1000);
+  expect(store.revision()).toBe(revision);
+  ownMib = 60;
+  world.run(500);
+  expect([store.revision(), errorOf(world, call)]).toEqual([revision + 1, null]);
 });

@@ -47,12 +47,27 @@ export class HistoryInMemory {
   }
 
   isExceeded(): boolean {
-    return this.#exceedsOwnLimit() || this.#crowdsGroup();
+    return this.#exceedsOwnLimit() || this.#crowdsGroup() || this.#blocksGrowth();
+  }
+
+  /** Even a short history gives way if writes would otherwise be rejected. */
+  #blocksGrowth(): boolean {
+    const { account, memory } = this.#parts;
+    const { isExceeded, allowanceBytes } = memory.growth;
+    return isExceeded && account.historyMemoryBytes() >= allowanceBytes / 4;
   }
 
   /** Returns whether writes should wait for a compaction, because they could otherwise outrun it and fill the group. */
   shouldDelay(): boolean {
     return this.#parts.memory.isGroupShort() && this.#crowdsGroup();
+  }
+
+  /** Returns whether writes should wait for a garbage collection, which this call requests. */
+  awaitsCollection(): boolean {
+    const { memory } = this.#parts;
+    if (!memory.growth.isOutrun) return false;
+    memory.noteWaiting();
+    return true;
   }
 
   /** Other processes may fill the control group whatever this one does, so a short history never gives way to them. */

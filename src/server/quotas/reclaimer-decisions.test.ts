@@ -87,6 +87,7 @@ function start(given = {}, writes = []) {
     }),
     inMemory: gettersOf(facts, {
       isExceeded: () => facts.exceeds === "memory",
+      awaitsCollection: () => false,
       shouldDelay: () => facts.isGroupShort === true,
       noteRunning: mock(),
       noteFinished: mock(),

@@ -137,7 +137,7 @@ describe("a write of 100 bytes", () => {
       proposer: gettersOf(facts),
       recordExpiry: { noteRejection: mock() },
       memory: {
-        refuse: (_call, bytes) => (bytes > facts.memory ? errMemoryFull : null),
+        refuseWrite: (_call, bytes) => (bytes > facts.memory ? errMemoryFull : null),
         refuseStored: (bytes) => (bytes > facts.stored ? errMemoryFull : null),
       },
       store: { bytesOf: () => 1 },

@@ -36,7 +36,7 @@ export interface WriteAdmissionParts extends RewrittenState {
   readonly recordExpiry: { noteRejection(): void };
   readonly waiting: WaitingWrites;
   readonly prefixQuotas: PrefixQuotaGuard;
-  readonly memory: Pick<MemoryGuard, "refuse" | "refuseStored">;
+  readonly memory: Pick<MemoryGuard, "refuseWrite" | "refuseStored">;
   readonly access: Pick<Access, "isOn" | "refuse">;
   readonly proposer: Pick<Proposer, "isRepeat">;
   readonly serving: Pick<ServingState, "check">;
@@ -153,7 +153,7 @@ export class WriteAdmission {
     const awaitsDisarm = account.limits.compactsWhenFull && alarm.isActive();
     if (awaitsDisarm || !account.fitsQuota(bytes)) return QUOTA_EXCEEDED;
     if (reclaimer.awaitsDisk(call, bytes)) return DISK_FULL;
-    const error = memory.refuse(call, bytes - rewrittenBytes);
+    const error = memory.refuseWrite(call, bytes - rewrittenBytes);
     if (error !== null) return { limit: "memory", error };
     if (reclaimer.awaitsGroup(call)) return GROUP_SHORT;
     if (rewrittenBytes === 0) return null;

@@ -1,3 +1,4 @@
+import { isOpened } from "../../base/embedding.ts";
 import { Background, whenResponsive } from "../../io/index.ts";
 import { repairPeers } from "../../storage/index.ts";
 import { DatabaseCommitter } from "../background/database-committer.ts";
@@ -55,12 +56,15 @@ export function buildStorage(
   );
   const { memoryLimitBytes: limitBytes, readMemoryLimit: readLimit } = options;
   const isInMemory = options.isInMemory === true;
+  const storeBytes = (): number =>
+    database.inUseBytes() + database.pinnedBytes() + database.volatileBytes() + store.indexBytes();
   const memory = new MemoryGuard({
     limitBytes,
     readLimit,
     memory: options.memory,
     deletionBytes: () => deletionBytes(store, state.lessor.expiringKeysMax(), isInMemory),
     isInMemory,
+    storeBytes: isInMemory && isOpened(options.embedding) ? storeBytes : undefined,
     clock,
     logger,
   });

@@ -5,6 +5,7 @@
 
 import { isOpened } from "../../base/embedding.ts";
 import { ETCD_VERSION } from "../../base/version.ts";
+import { availableMemoryBytes } from "../../io/index.ts";
 import { configurationOf } from "../../storage/index.ts";
 import { CorruptionChecker } from "../corruption/corruption-checker.ts";
 import { MemberHashes } from "../corruption/member-hashes.ts";
@@ -65,7 +66,7 @@ export function buildUpkeep(options: MemberOptions, core: CoreParts, parts: Part
           ...options,
           catchupEntries: 0,
           isCatchupAutomatic: false,
-          bytesMax: memoryLogShare(options.memoryLimitBytes),
+          bytesMax: memoryLogShare(availableMemoryBytes(options.memory, options.memoryLimitBytes)),
         }
       : options,
   });

@@ -124,8 +124,8 @@ function testBucket(scheme, startServer) {
 
   test.concurrent("reports a missing bucket instead of an empty one", async () => {
     const store = openStore(`${scheme}://missing-bucket/a`, server.environment);
-    await expect(store.list("")).rejects.toThrow(/404 \w+ .*does not exist/);
-    await expect(store.read("a")).rejects.toThrow(/404 \w+ .*does not exist/);
+    await expect(store.list("")).rejects.toThrow(/404 \w+[ ;].*does not exist/);
+    await expect(store.read("a")).rejects.toThrow(/404 \w+[ ;].*does not exist/);
   });
 
   testArchive(`${scheme}://${BUCKET}/member`, () => server.environment);

@@ -1,0 +1,72 @@
+import { expect, test } from "bun:test";
+import { RecordingLogger } from "../../io/testing/recording-logger.ts";
+import { SimClock } from "../../io/testing/sim-clock.ts";
+import { MemoryGuard } from "./memory-guard.ts";
+
+const MIB = 1024 * 1024;
+const CALL = { context: { peerAddress: "program" } };
+
+/** All sizes are in MiB. The member takes 40 beside its store. */
+function container(limit, program, store = 0, isOpened = true) {
+  const clock = new SimClock();
+  const sizes = { program, store };
+  const residentBytes = () => (sizes.store + 40) * MIB;
+  const group = () => ({
+    limitBytes: limit * MIB,
+    freeBytes: (limit - sizes.program) * MIB - residentBytes(),
+  });
+  const guard = new MemoryGuard({
+    limitBytes: limit * MIB,
+    memory: { residentBytes, group, collect() {} },
+    storeBytes: isOpened ? () => sizes.store * MIB : undefined,
+    isInMemory: true,
+    clock,
+    logger: new RecordingLogger(),
+  });
+  const accepts = () => {
+    clock.advance(1000);
+    return guard.refuseWrite(CALL, MIB) === null;
+  };
+  const fill = () => {
+    while (accepts()) sizes.store++;
+    return sizes.store;
+  };
+  return { guard, sizes, accepts, fill };
+}
+
+test.each([
+  [128, 20],
+  [192, 60],
+  [256, 100],
+  [512, 410],
+  [8192, 6000],
+])(
+  "a store in %d MiB beside a program of %d MiB rejects only writes when it is full",
+  (limit, program) => {
+    const { guard, sizes, accepts, fill } = container(limit, program);
+    const full = fill();
+    expect(full).toBeWithin(16, limit - program - 70);
+    expect(guard.refuseWrite(CALL, 1)).toMatchObject({ code: 8 });
+    expect([guard.refuseAnswer(CALL, MIB), guard.refuse(CALL, 100), guard.isFull()]).toEqual([
+      null,
+      null,
+      true,
+    ]);
+    expect(container(limit, program, full).accepts()).toBe(false);
+    sizes.store -= 2;
+    expect(accepts()).toBe(true);
+  },
+);
+
+test("a peak of the program leaves room for further writes, and ends without a trace", () => {
+  const { sizes, accepts, fill } = container(512, 30, 100);
+  expect(accepts()).toBe(true);
+  sizes.program = 350;
+  expect(fill()).toBe(109);
+  sizes.program = 30;
+  expect(fill()).toBe(container(512, 30).fill());
+});
+
+test("the neighbors of a server do not limit it", () => {
+  expect(container(512, 300, 0, false).fill()).toBeGreaterThan(350);
+});

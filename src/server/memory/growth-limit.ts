@@ -1,0 +1,39 @@
+/**
+ * Limits a store of `open` that is held in memory, because it shares its control group with its program. While the
+ * group is short of memory, the store may grow only a little beyond the size at which the shortage began. That is
+ * enough for the writes during a peak of the program, and for a small store beside a large program.
+ */
+import type { MemoryMarks } from "./memory-marks.ts";
+
+/** Growth during a shortage, as a fraction of the group's limit, with a maximum that fits every margin. */
+const ALLOWANCE_PART = 1 / 64;
+const ALLOWANCE_BYTES_MAX = 8 * 1024 * 1024;
+/**
+ * Memory that a member under load takes beside its store. An idle or restarted one takes much less, so the measured
+ * memory alone would let the store grow after every pause, until the load no longer fits.
+ */
+const LOADED_BYTES = 64 * 1024 * 1024;
+const EMPTY_STORE_BYTES = 2 * 1024 * 1024;
+
+export class GrowthLimit {
+  isExceeded = false;
+  /** Whether the garbage of a heavy load is about to fill the group, so that writes should pause. */
+  isOutrun = false;
+  allowanceBytes = 0;
+  /** Smallest size since the group last had room. It begins at 0, so that restarts cannot add up allowances. */
+  #baseBytes = 0;
+
+  /** `marks` apply to the memory of the member, of which `ownBytes` have survived a collection. */
+  update(storeBytes: number, ownBytes: number, groupLimitBytes: number, marks: MemoryMarks): void {
+    const hasRoom = marks.pressureOf(Math.max(ownBytes, storeBytes + LOADED_BYTES)) === 0;
+    this.allowanceBytes = Math.min(groupLimitBytes * ALLOWANCE_PART, ALLOWANCE_BYTES_MAX);
+    this.#baseBytes = hasRoom ? storeBytes : Math.min(this.#baseBytes, storeBytes);
+    this.isOutrun = ownBytes > storeBytes + LOADED_BYTES && marks.pressureOf(ownBytes) >= 2;
+    // A store of two allowances is small, unless the member has already passed a mark.
+    const baseBytes = Math.max(
+      this.#baseBytes,
+      marks.pressureOf(ownBytes) === 0 ? this.allowanceBytes : EMPTY_STORE_BYTES,
+    );
+    this.isExceeded = storeBytes > baseBytes + this.allowanceBytes;
+  }
+}
