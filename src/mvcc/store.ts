@@ -258,6 +258,10 @@ export class Store implements PinnableChangeSource {
     return readChanges(this.#core, revision, sub, visit);
   }
 
+  isInTransaction(): boolean {
+    return this.#inTransaction;
+  }
+
   beginTransaction(): StoreTransaction {
     assert(!this.#inTransaction, "one transaction at a time");
     this.#inTransaction = true;

@@ -7,6 +7,7 @@ function setup(given = {}) {
     revision: 100,
     compactRevision: -1,
     isCompacting: false,
+    isInTransaction: false,
     recordSizes: { supersededBytes: 70 },
     indexSize: { revisions: 5 },
     keyCount: 5,
@@ -81,4 +82,13 @@ test("after a compaction inside of loaded history, the middle is that of the res
   const { facts, ledger } = setup({ keyCount: 4 });
   facts.compactRevision = 60;
   expect(ledger.middleRevision()).toBe(80);
+});
+
+test("a deletion that is observed halfway does not count for the revision before it", () => {
+  const { facts, ledger } = setup();
+  facts.isInTransaction = true;
+  facts.recordSizes.supersededBytes += 5000;
+  ledger.update();
+  Object.assign(facts, { isInTransaction: false, revision: 101, compactRevision: 100 });
+  expect([ledger.bytes(), ledger.middleRevision()]).toEqual([5000, 101]);
 });

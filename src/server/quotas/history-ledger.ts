@@ -6,7 +6,13 @@ import type { Store } from "../../mvcc/index.ts";
 
 type LedgerStore = Pick<
   Store,
-  "revision" | "compactRevision" | "isCompacting" | "recordSizes" | "indexSize" | "keyCount"
+  | "revision"
+  | "compactRevision"
+  | "isCompacting"
+  | "isInTransaction"
+  | "recordSizes"
+  | "indexSize"
+  | "keyCount"
 >;
 
 /** The total of superseded bytes at the end of a revision. */
@@ -82,6 +88,8 @@ export class HistoryLedger {
   }
 
   #latest(): Sample {
-    return { revision: this.#store.revision(), bytes: this.#sizes!.supersededBytes };
+    // A large deletion takes several turns, and its revision becomes visible only at the end.
+    const revision = this.#store.revision() + Number(this.#store.isInTransaction());
+    return { revision, bytes: this.#sizes!.supersededBytes };
   }
 }
