@@ -1,4 +1,4 @@
-/** Keeps a restore from the archive within the memory limit, because neither a command nor a starting member has a guard. */
+/** Keeps a restore within the memory limit, because neither a command nor a starting member has a guard. */
 import { availableMemoryBytes, freeMemoryBytes, type ProcessMemory } from "./process-memory.ts";
 
 /** Fraction of the remaining memory that garbage may fill. */

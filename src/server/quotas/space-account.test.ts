@@ -86,6 +86,7 @@ describe("with ten keys in 1,000 bytes of rows, and five leases", () => {
       revision: 9,
       compactRevision: -1,
       isCompacting: false,
+      isInTransaction: false,
       keyCount: 10,
       indexSize: { revisions: 10 },
       recordSizes: { keyBytes: 100, valueBytes: 400, supersededBytes: 0 },
