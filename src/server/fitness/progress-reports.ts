@@ -42,6 +42,7 @@ export class ProgressReports {
   readonly #parts: ProgressReportsParts;
   readonly #received = new Map<bigint, { report: ProgressReport; untilMs: number }>();
   #nextMs = 0;
+  #sent = { testId: 0, sendRate: -1 };
 
   constructor(parts: ProgressReportsParts) {
     this.#parts = parts;
@@ -68,10 +69,10 @@ export class ProgressReports {
     const { node, transport, clock, timeouts, meter } = this.#parts;
     const [own, { electionTimeoutMs }] = [meter.report(), timeouts];
     const isFailing = [own, ...(node.isLeader() ? this.all() : [])].some(hasFailingWrites);
-    // Writes are waiting for the results of a test, so the leader requests those at every tick.
-    const isPending = (each: ProgressReport) => each.testId !== own.testId || each.sendRate < 0;
     const isDue = clock.monotonicMs() >= this.#nextMs && (isFailing || meter.silentCount > 0);
-    if (!isDue && !(own.probeBytes > 0 && this.all().some(isPending))) return;
+    // Writes are waiting for a test, so its start and its results are sent at once.
+    if (!isDue && own.testId === this.#sent.testId && own.sendRate === this.#sent.sendRate) return;
+    this.#sent = own;
     this.#nextMs = clock.monotonicMs() + INTERVAL_ELECTIONS * electionTimeoutMs;
     const body = encode(own);
     for (const voter of node.raft.configuration.voters) {

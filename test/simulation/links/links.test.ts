@@ -1,7 +1,7 @@
 // A sample of the enumeration, and the situations that it does not contain. main.ts runs all of it.
 import { expect } from "bun:test";
 import { longTest } from "../../support/long-test.ts";
-import { casesOf, SMALL_BYTES } from "./cases.ts";
+import { casesOf, runCase, SMALL_BYTES } from "./cases.ts";
 import { judge, successesOf } from "./checker.ts";
 import { LinkedCluster } from "./linked-cluster.ts";
 import { betweenSites, patternOf, upTo } from "./patterns.ts";
@@ -130,3 +130,9 @@ longTest(
     expect(outcomes).toEqual([1, 1, 0].map((count) => `${count} elections, 0 probes`));
   },
 );
+
+longTest("the reports of a test do not fill the leader's only narrow link", () => {
+  const network = { roundTripMs: 80, narrowRate: 4, hasTls: true, seed: 42507782 };
+  const given = { ...network, pattern: [".mn", "..n", "..."], load: "busy", clients: [0] };
+  expect(runCase(given).elections).toMatchObject([{ leader: 2 }]);
+});
