@@ -19,6 +19,7 @@ export { GRPC_OVERHEAD_BYTES } from "./limits.ts";
 export { type AnyMessage, emptyMessage, type ShapeField, shapeOf } from "./message-shape.ts";
 export { enclosedText, messageText } from "./message-text.ts";
 export type { MethodHandler, MethodName, MethodRow, RpcRow } from "./method.ts";
+export { isEndless, KEY_READS } from "./method-kinds.ts";
 export * from "./metrics-source.ts";
 export { ObservedCall } from "./observed-call.ts";
 export { forwardPut, PlainPut, ReceivedPut, receivePut } from "./plain-put.ts";

@@ -2,11 +2,6 @@ import { expect, test } from "bun:test";
 import { AuditSubjects } from "./audit-subjects.ts";
 import { ADMIN, ANYBODY, AUDITED_METHODS, METHOD_RULES, WITHIN } from "./method-rules.ts";
 
-const namesWhere = (matches) =>
-  Object.keys(METHOD_RULES)
-    .filter((name) => matches(METHOD_RULES[name]))
-    .sort();
-
 test("each method has its permission checked by the gate, or else by its service", () => {
   const needs = [
     ["nothing", "Authenticate"],
@@ -20,15 +15,6 @@ test("each method has its permission checked by the gate, or else by its service
     const [expected] = needs.find(([, names]) => names.split(" ").includes(name)) ?? [WITHIN];
     expect(need, name).toBe(expected);
   }
-});
-
-test.each([
-  [false, false, "Snapshot Status"],
-  [true, false, "KeyHistory Range RevisionAt Snapshot Status"],
-  [false, true, "HashKV KeyHistory Range RevisionAt Snapshot Status Watch"],
-  [true, true, "HashKV KeyHistory Range RevisionAt Snapshot Status Watch"],
-])("serializable %p, following etcd %p: a learner serves %s", (serializable, follows, names) => {
-  expect(namesWhere(({ learner }) => learner?.({ serializable }, follows)).join(" ")).toBe(names);
 });
 
 test("audited methods name their subject, and can be selected", () => {

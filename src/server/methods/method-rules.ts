@@ -1,7 +1,6 @@
 /**
- * The table of all RPCs: the permission that each one requires, whether a learner serves it, and
- * its subject in the audit log. A method without a permission does not compile, so a new one is
- * never open by mistake (CVE-2026-33413).
+ * The table of all RPCs: the permission that each one requires, and its subject in the audit log. A method without
+ * a permission does not compile, so a new one is never open by mistake (CVE-2026-33413).
  */
 import {
   DowngradeRequestDowngradeAction,
@@ -39,13 +38,7 @@ export const WITHIN = "within the service";
 export type MethodNeed = StreamNeed | typeof ANYBODY | typeof ADMIN;
 export type StreamNeed = "nothing" | "login" | "root" | typeof WITHIN;
 
-interface StreamRule<Request> {
-  readonly need: StreamNeed;
-  /** Returns whether a learner serves the request. Without it, a learner never does. */
-  readonly learner?: (request: Request, followsEtcd: boolean) => boolean;
-}
-
-export interface MethodRule<Request = never> extends Omit<StreamRule<Request>, "need"> {
+export interface MethodRule<Request = never> {
   readonly need: MethodNeed;
   /**
    * Returns the subject of a call as fields of its audit line, or null for a call that is not
@@ -55,27 +48,23 @@ export interface MethodRule<Request = never> extends Omit<StreamRule<Request>, "
 }
 
 type RuleOf<Handler> =
-  Handler extends Unary<infer Request, infer _> ? MethodRule<Request> : StreamRule<unknown>;
+  Handler extends Unary<infer Request, infer _>
+    ? MethodRule<Request>
+    : { readonly need: StreamNeed };
 
-const always = (): boolean => true;
-const whileFollowing = (_request: unknown, followsEtcd: boolean): boolean => followsEtcd;
-const ifSerializable = (
-  { serializable }: { readonly serializable: boolean },
-  followsEtcd: boolean,
-): boolean => followsEtcd || serializable;
 const noSubject = (): string => "";
 
 export const METHOD_RULES: {
   readonly [Key in keyof Rpcs as Capitalize<Key>]: RuleOf<Rpcs[Key]>;
 } = {
-  Range: { need: WITHIN, learner: ifSerializable },
+  Range: { need: WITHIN },
   RangeStream: { need: WITHIN },
   Put: { need: WITHIN, audit: (request, about) => about.put(request) },
   DeleteRange: { need: WITHIN, audit: (request, about) => about.range(request) },
   Txn: { need: WITHIN, audit: (request, about) => about.txn(request) },
   Compact: { need: "root", audit: ({ revision }) => `,"compact_revision":${revision}` },
 
-  Watch: { need: WITHIN, learner: whileFollowing },
+  Watch: { need: WITHIN },
 
   LeaseGrant: { need: WITHIN, audit: ({ ID }) => leaseText(ID) },
   LeaseRevoke: { need: WITHIN, audit: ({ ID }) => leaseText(ID) },
@@ -90,11 +79,11 @@ export const METHOD_RULES: {
   MemberList: { need: "login" },
 
   Alarm: { need: WITHIN, audit: alarmOf },
-  Status: { need: "login", learner: always },
+  Status: { need: "login" },
   Defragment: { need: "root", audit: noSubject },
   Hash: { need: "root" },
-  HashKV: { need: "root", learner: whileFollowing },
-  Snapshot: { need: "root", learner: always },
+  HashKV: { need: "root" },
+  Snapshot: { need: "root" },
   MoveLeader: { need: "root", audit: targetOf },
   Downgrade: {
     need: "root",
@@ -107,8 +96,8 @@ export const METHOD_RULES: {
   PrefixQuotaList: { need: ADMIN },
   PrefixQuotaSet: { need: ADMIN, audit: quotaOf },
 
-  KeyHistory: { need: WITHIN, learner: ifSerializable },
-  RevisionAt: { need: WITHIN, learner: ifSerializable },
+  KeyHistory: { need: WITHIN },
+  RevisionAt: { need: WITHIN },
 
   AuthEnable: { need: WITHIN, audit: noSubject },
   AuthDisable: { need: WITHIN, audit: noSubject },

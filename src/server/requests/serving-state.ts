@@ -7,6 +7,7 @@ import {
   EtcdError,
   errNoLeader,
   GrpcCode,
+  KEY_READS,
   type MemberListRequest,
   type MethodName,
   type TxnRequest,
@@ -40,7 +41,6 @@ const errAwaitingRestore = new EtcdError(
 );
 
 const STATUS: readonly Operation[] = ["Liveness", "Status", "MemberList"];
-const KEY_READS: readonly Operation[] = ["Range", "RangeStream", "KeyHistory", "RevisionAt"];
 const READS: readonly Operation[] = [...KEY_READS, "Txn", "MemberList"];
 const DIAGNOSIS: readonly Operation[] = [
   ...STATUS,

@@ -7,6 +7,7 @@ import {
   type CallContext,
   type CallUse,
   type CallUseReport,
+  isEndless,
   type MethodHandler,
   type MethodRow,
   ObservedCall,
@@ -17,7 +18,6 @@ import { HeavyHitters } from "../../base/heavy-hitters.ts";
 import type { Clock } from "../../io/index.ts";
 import type { Access } from "../access/access.ts";
 import { hostOf } from "../access/shared-places.ts";
-import { WAITING_METHODS } from "../requests/call-gate.ts";
 import {
   keySubject,
   responseBytes,
@@ -81,7 +81,7 @@ export class CallUsage {
   /** Wraps a method so that its calls are sampled. Every stream counts, because a single one can carry a heavy load. */
   count(row: MethodRow, handler: MethodHandler): MethodHandler {
     const subjectOf = subjectReader(row.name);
-    const isTimed = !row.clientStream && !WAITING_METHODS.includes(row.name);
+    const isTimed = !isEndless(row);
     if (row.serverStream) {
       return (request, call: StreamCall<never>) => {
         let subject = subjectOf(request);
