@@ -372,13 +372,10 @@ export class RunningMember {
     if (!this.#isAbandoned) await new Promise<void>((done) => member.handOver(done));
     const { client, metrics, peer } = this.#listeners;
     const idleMs = client.length === 0 ? 0 : Math.min(...client.map((each) => each.idleMs));
-    // As in etcd, an orderly stop gives pending requests their whole timeout.
-    const { clock } = member.options;
-    const pendingMs = graceMs < STOP_GRACE_MS ? 0 : member.edge.requestTimeoutMs;
-    const deadlineMs = clock.monotonicMs() + pendingMs;
-    const isPending = (): boolean =>
-      clock.monotonicMs() < deadlineMs && member.hasPendingRequests();
-    await Promise.all([...client, ...metrics].map((listener) => listener.stop(graceMs, isPending)));
+    // As in etcd, an orderly stop gives calls their whole timeout. But a slow reader must leave time for the archive.
+    const leftMs = (untilMs - member.options.clock.monotonicMs()) / (this.archive === null ? 1 : 2);
+    const callsMs = graceMs < STOP_GRACE_MS ? 0 : Math.min(member.edge.requestTimeoutMs, leftMs);
+    await Promise.all([...client, ...metrics].map((listener) => listener.stop(graceMs, callsMs)));
     await this.#clientsClosed;
     // The other members continue after a removal or a repair.
     const isFinal = this.isStopRequested && !this.#isRemoved && !this.#isAbandoned;

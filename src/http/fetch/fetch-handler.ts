@@ -33,6 +33,8 @@ export interface RequestInfo extends ConnectionInfo {
   readonly target: string;
   /** Counts the bytes of this connection's unread responses. */
   readonly answers: ByteAccount;
+  /** A handler sets this flag for a response that may never end, so that a shutdown does not wait for it. */
+  readonly response?: { isEndless: boolean };
   /** Absent if the protocol has no chunks. */
   readonly chunks?: ChunkSizes | undefined;
 }

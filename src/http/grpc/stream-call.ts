@@ -7,6 +7,7 @@ import {
   type CallContext,
   EtcdError,
   GrpcCode,
+  isEndless,
   type RequestStream,
   type StreamCall,
 } from "../../api/index.ts";
@@ -66,6 +67,10 @@ export class StreamServerCall
 
   get context(): CallContext {
     return this.#core.context;
+  }
+
+  get isEndless(): boolean {
+    return isEndless(this.#core.plan.entry.method);
   }
 
   get aborted(): boolean {

@@ -18,6 +18,8 @@ import { OutputQueue } from "./output-queue.ts";
 
 /** Receiver of a stream's data. */
 export interface StreamConsumer {
+  /** True for a response that may never end, so that a shutdown must not wait for it. */
+  readonly isEndless?: boolean;
   /**
    * Receives the payload bytes[start, end), which must be returned by `stream.credit` when they
    * were used.

@@ -12,6 +12,7 @@ import {
   errMemoryLimit,
   GrpcCode,
   IDEMPOTENCY_KEY,
+  isEndless,
   METHODS,
   type MethodHandler,
   type MethodRow,
@@ -121,6 +122,7 @@ class GatewayMethod {
   async #serve(request: Request, info: RequestInfo, context: CallContext): Promise<Response> {
     const heartbeatMs = this.#row.serverStream ? heartbeatMsOf(info) : 0;
     if (heartbeatMs instanceof EtcdError) return errorResponse(heartbeatMs);
+    if (info.response) info.response.isEndless = this.#row.serverStream && isEndless(this.#row);
     const held = new HeldBytes(info.requests);
     const output: Output = {
       memory: new ResponseMemory(info.answers, request.signal),

@@ -22,6 +22,7 @@ import {
 const BODY_HIGH_WATER_BYTES = 64 * 1024;
 
 export class FetchStream implements StreamConsumer {
+  isEndless = false;
   readonly #stream: Http2Stream;
   readonly #logger: Logger;
   readonly #abort = new AbortController();
@@ -47,6 +48,7 @@ export class FetchStream implements StreamConsumer {
               ...info,
               target: head.path,
               answers: stream.connection.answers,
+              response: this,
             });
       await this.#send(response, head.method === "HEAD");
     } catch (error) {

@@ -63,7 +63,7 @@ export class Http1Server {
   readonly #pool: OutputPool;
   readonly #webSockets: WebSocketCalls | null;
   readonly #services: Http1Services;
-  #busy = 0;
+  readonly #responses = new Set<{ isEndless: boolean }>();
 
   /** `webSocketBytesMax` is the longest message of a WebSocket. Without it there are none. */
   constructor(fetch: FetchHandler, services: Http1Services, webSocketBytesMax?: () => number) {
@@ -153,7 +153,11 @@ export class Http1Server {
 
   /** Number of requests that are being served. */
   get busy(): number {
-    return this.#busy;
+    return this.#responses.size;
+  }
+
+  hasFiniteCalls(): boolean {
+    return this.#responses.values().some(({ isEndless }) => !isEndless);
   }
 
   close(): void {
@@ -161,34 +165,35 @@ export class Http1Server {
   }
 
   #onRequest(request: IncomingMessage, response: ServerResponse): void {
-    this.#busy++;
-    let open = true;
+    const pending = { isEndless: false };
+    this.#responses.add(pending);
     const { socket } = request;
     this.#timers.get(socket)?.cancel();
     const abort = new AbortController();
     response.on("close", () => {
-      if (!open) return;
-      open = false;
+      if (!this.#responses.delete(pending)) return;
       abort.abort();
-      this.#busy--;
       if (!socket.destroyed) this.#awaitHeaders(socket);
     });
-    void this.#serve(request, response, abort.signal);
+    void this.#serve(request, response, pending, abort.signal);
   }
 
   #onUpgrade(incoming: IncomingMessage, socket: Socket, head: Buffer): void {
     this.#timers.get(socket)?.cancel();
     const info = this.#infos.get(socket);
     if (info === undefined) return;
-    this.#busy++;
-    socket.on("close", () => this.#busy--);
+    // A WebSocket may stay open without ever sending a request.
+    const response = { isEndless: true };
+    this.#responses.add(response);
+    socket.on("close", () => this.#responses.delete(response));
     const answers = this.#accountOf(socket);
-    this.#webSockets?.accept({ incoming, socket, head, info, answers });
+    this.#webSockets?.accept({ incoming, socket, head, info, answers, response });
   }
 
   async #serve(
     incoming: IncomingMessage,
     outgoing: ServerResponse,
+    pending: { isEndless: boolean },
     signal: AbortSignal,
   ): Promise<void> {
     try {
@@ -202,7 +207,13 @@ export class Http1Server {
         response = sizedResponse(request, 400, TEXT);
       } else if (answers.allows(0)) {
         const target = targetOf(incoming);
-        response = await this.#fetch(request, { ...info, target, answers, chunks });
+        response = await this.#fetch(request, {
+          ...info,
+          target,
+          answers,
+          chunks,
+          response: pending,
+        });
       } else {
         response = errorResponse(errMemoryLimit);
       }

@@ -63,7 +63,7 @@ const STEP_MS = 0.5;
 const LARGE_READ_BYTES = 256 * 1024;
 const SLOW_REASON = "the client did not finish sending a frame or header block in time";
 /** Time for a finished connection to send its last bytes. */
-const LINGER_MS = 1000;
+export const LINGER_MS = 1000;
 
 export class Http2Session implements ConnectionHost, RequestHandler {
   readonly #services: SessionServices;
@@ -255,6 +255,13 @@ export class Http2Session implements ConnectionHost, RequestHandler {
     } else {
       stream.sendHeaders([":status", "415"], true);
     }
+  }
+
+  /** Returns whether a call that will end by itself is running, or has yet to write a part of its response. */
+  hasFiniteCalls(): boolean {
+    for (const { consumer } of this.#connection.streams.values())
+      if (consumer?.isEndless !== true) return true;
+    return false;
   }
 
   /** Refuses new calls, and closes the connection when the running ones have ended. */

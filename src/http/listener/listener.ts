@@ -40,7 +40,7 @@ import { EndedConnections } from "./ended-connections.ts";
 import { type FirstBytes, isTlsHandshake, protocolOf, type UpgradeHandler } from "./first-bytes.ts";
 import { Handshakes } from "./handshakes.ts";
 import type { Http1Server } from "./http1-server.ts";
-import { Http2Session, type SessionServices } from "./http2-session.ts";
+import { Http2Session, LINGER_MS, type SessionServices } from "./http2-session.ts";
 
 export interface ListenerOptions extends BindOptions {
   readonly clock: Clock;
@@ -210,10 +210,10 @@ export class Listener implements SessionServices {
   }
 
   /**
-   * Accepts no more connections, gives running calls `graceMs` to finish, or longer while
-   * `extendsGrace` returns true, and closes everything.
+   * Accepts no more connections, gives running calls `graceMs` to finish, and closes everything. Calls that end by
+   * themselves extend that time up to `graceMsMax`.
    */
-  async stop(graceMs: number, extendsGrace: () => boolean = () => false): Promise<void> {
+  async stop(graceMs: number, graceMsMax = graceMs): Promise<void> {
     this.#stopping = true;
     this.#earlyOpening?.cancel();
     this.#releaseTls?.();
@@ -221,8 +221,12 @@ export class Listener implements SessionServices {
     this.#server?.close();
     this.#http1?.close();
     for (const session of this.#sessions.values()) session.drain();
-    const endMs = this.clock.monotonicMs() + graceMs;
-    while (this.#isBusy() && (this.clock.monotonicMs() < endMs || extendsGrace())) {
+    const limitMs = this.clock.monotonicMs() + graceMsMax;
+    let endMs = this.clock.monotonicMs() + graceMs;
+    while (this.#isBusy()) {
+      const nowMs = this.clock.monotonicMs();
+      if (this.#hasFiniteCalls()) endMs = Math.max(endMs, Math.min(nowMs + LINGER_MS, limitMs));
+      if (nowMs >= endMs) break;
       for (const hook of this.#shutdownHooks) hook();
       await pause(this.clock, POLL_INTERVAL_MS);
     }
@@ -239,6 +243,11 @@ export class Listener implements SessionServices {
   refuseClients(isRefusing: boolean): void {
     this.#isRefusing = isRefusing;
     if (isRefusing) for (const session of this.#sessions.values()) session.drain();
+  }
+
+  #hasFiniteCalls(): boolean {
+    if (this.#http1?.hasFiniteCalls() === true) return true;
+    return this.#sessions.values().some((session) => session.hasFiniteCalls());
   }
 
   #isBusy(): boolean {

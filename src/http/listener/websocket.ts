@@ -39,6 +39,7 @@ export interface Upgraded {
   readonly socket: Socket;
   readonly head: Buffer;
   readonly info: ConnectionInfo;
+  readonly response: { isEndless: boolean };
   readonly answers: ByteAccount;
 }
 
@@ -101,10 +102,13 @@ export class WebSocketCalls {
     socket.end(`${head.join("\r\n")}\r\n\r\n${text}`, () => socket.destroy());
   }
 
-  #request({ incoming, info, answers }: Upgraded, init: RequestInit): ReturnType<FetchHandler> {
+  #request(
+    { incoming, info, answers, response }: Upgraded,
+    init: RequestInit,
+  ): ReturnType<FetchHandler> {
     const target = incoming.url!;
     const url = requestUrl(info.isTls ? "https" : "http", incoming.headers.host ?? "", target)!;
-    return this.#fetch(new Request(url, init), { ...info, target, answers });
+    return this.#fetch(new Request(url, init), { ...info, target, answers, response });
   }
 
   #watch(webSocket: WebSocket, { socket, info }: Upgraded): void {

@@ -161,6 +161,7 @@ class Rest {
     const { member, background, policy } = this.#options;
     const run = stepRunner(background, signal);
     const runAlone: StepRunner = (steps) => this.#runAlone(run, steps);
+    if (info.response) info.response.isEndless = operation === watchOperation;
     const memory = new ResponseMemory(info.answers, signal);
     const held = new HeldBytes(info.requests);
     const call = {

@@ -278,11 +278,6 @@ export class Member {
     this.parts.leadership.handOver(done);
   }
 
-  /** Returns whether a write or a linearizable read is waiting for the cluster. */
-  hasPendingRequests(): boolean {
-    return this.parts.queue.size > 0 || this.parts.reads.waitingCount > 0;
-  }
-
   /** Writes the pending lines of the audit log, for a process that ends at once. */
   flushAuditLog(): void {
     this.parts.auditLog?.flush();
