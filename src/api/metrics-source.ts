@@ -30,7 +30,7 @@ export interface MemberSample {
   /** Whether its clients' writes have made no progress for a request timeout. */
   readonly failsWrites: boolean;
   /** Whether it starts and catches up, or cannot keep up with the quorum. */
-  readonly isCatchingUp: boolean;
+  readonly isLagging: boolean;
   readonly voterCount: number;
   /** Average delay of the latest Raft ticks; undefined for a lone member. */
   readonly tickDelayMs: number | undefined;

@@ -59,7 +59,6 @@ export interface Environment {
 }
 
 export interface ListenerHooks {
-  readonly isServingClients: () => boolean;
   /** Called only for a self-managed member. */
   readonly respondToSurvey: (request: SurveyRequest) => PeerState;
 }

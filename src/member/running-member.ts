@@ -10,7 +10,7 @@ import { type Corruption, isCorruption } from "../database/index.ts";
 import type { WriteObserver } from "../io/bun/index.ts";
 import type { RootLogger } from "../io/bun/log/index.ts";
 import { type DiskError, isNoSpace, type Timer } from "../io/index.ts";
-import type { Member, MemberOptions } from "../server/index.ts";
+import type { EarlyStage, Member, MemberOptions } from "../server/index.ts";
 import type { VerifiedDatabase } from "../storage/index.ts";
 import type { MemberListeners } from "./network/listeners.ts";
 import type { AcceptedRecovery } from "./recovery/watch-requests.ts";
@@ -170,15 +170,11 @@ export class RunningMember {
   #listeners: MemberListeners;
   /** Null without an archive, and until the member is ready. */
   archive: RunningArchive | null = null;
-  /** Whether the member has become ready and opened its client ports. */
-  isServingClients = false;
   /** Called when the member's files have been closed. */
   onStopped: () => void = () => {};
   /** Called at a request to stop, which then also waits for the result. */
   onStopRequest: () => Promise<void> | undefined = () => undefined;
   #isAbandoned = false;
-  #isRefusing = false;
-  #defersToPeers = false;
   readonly #closed = Promise.withResolvers<void>();
   #removal: Timer | undefined;
   #isRemoved = false;
@@ -208,6 +204,11 @@ export class RunningMember {
   /** Returns whether the member has begun to stop, for whatever reason. */
   get isStopping(): boolean {
     return this.#stopped !== null;
+  }
+
+  /** Returns whether the member has become ready and opened its client ports. */
+  get isServingClients(): boolean {
+    return this.#parts?.member.parts.serving.facts.stage === "ready";
   }
 
   get isRetired(): boolean {
@@ -254,16 +255,10 @@ export class RunningMember {
     this.closeClients();
   }
 
-  /**
-   * Opens the client ports of a member that is still starting, for probes and its status. It takes no gRPC connections
-   * if its peers can serve them, because etcd's client sends a share of its writes to every member that does.
-   */
-  serveEarly(cause: "no-quorum" | "catching-up" | "repair"): void {
+  /** Opens the client ports of a member that is still starting, for probes and its status. */
+  serveEarly(stage: EarlyStage): void {
     if (this.isServingClients || this.isStopping) return;
-    const { state, parts } = this.member;
-    parts.fence.earlyService = cause === "no-quorum" ? cause : "outdated";
-    this.#defersToPeers =
-      cause === "catching-up" || (cause === "repair" && state.membership.count() > 1);
+    this.member.parts.serving.facts.stage = stage;
     this.#updateRefusal();
     // A failure is reported when the member becomes ready and starts its listeners again.
     for (const each of this.#listeners.client) Promise.try(() => each.start()).catch(() => {});
@@ -271,21 +266,20 @@ export class RunningMember {
 
   /** Admits all clients, because the member is ready. */
   serveAll(): void {
-    this.member.parts.fence.earlyService = null;
-    this.isServingClients = true;
-    this.#defersToPeers = false;
+    this.member.parts.serving.facts.stage = "ready";
     this.#updateRefusal();
   }
 
-  /** Sends gRPC clients to other members, until it is called with false. */
-  refuseClients(isRefusing: boolean): void {
-    this.#isRefusing = isRefusing;
+  setReceivingDatabase(isReceiving: boolean): void {
+    // A transfer can end after its member.
+    if (this.isRetired) return;
+    this.member.parts.serving.facts.isReceivingDatabase = isReceiving;
     this.#updateRefusal();
   }
 
   #updateRefusal(): void {
-    const isRefusing = this.#isRefusing || this.#defersToPeers;
-    for (const listener of this.#listeners.client) listener.refuseClients(isRefusing);
+    const { acceptsGrpc } = this.member.edge.condition();
+    for (const listener of this.#listeners.client) listener.refuseClients(!acceptsGrpc);
   }
 
   /** Disconnects all clients and accepts no new ones, so that they turn to other members. */

@@ -163,7 +163,6 @@ export function openMember(
   log.info("bootstrap successfully");
   sayFreeSpace(config["bootstrap-defrag-threshold-megabytes"], member.edge, log);
   const { listeners, tracing } = createListeners(member, {
-    isServingClients: (): boolean => running.isServingClients,
     respondToSurvey: (request) => managed!.respond(request),
   });
   const running = new RunningMember(config, host, { member, listeners, tracing });

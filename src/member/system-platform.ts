@@ -110,7 +110,7 @@ async function createEnvironment(
     options: { ...options, expiries: () => expiriesOf(certificates) },
     peers,
     surveys,
-    createListeners: ({ edge }, { isServingClients, respondToSurvey }) => {
+    createListeners: ({ edge }, { respondToSurvey }) => {
       // Only now is it certain that the files are no longer in etcd's format.
       if (!config["in-memory"]) lockOutEtcd(disk, edge.state.storage.snapshotDirectory, log);
       const tracing = openTracing(config, clock, log, host.traceAttributes);
@@ -122,7 +122,6 @@ async function createEnvironment(
         certificates,
         clock,
         tracing,
-        isServingClients,
       });
       const peerSide = surveys?.withSurveys(peers, respondToSurvey) ?? peers;
       const ownParts = { clock, log, connectionsMax, sockets };

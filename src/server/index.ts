@@ -1,4 +1,5 @@
 export type { TokenSettings } from "./access/open-tokens.ts";
+export type { EarlyStage } from "./condition/condition.ts";
 export { corruptionFields } from "./corruption/corruption-fields.ts";
 export { MissedRestore } from "./corruption/corruption-guard.ts";
 export { type FetchParts, fetchDatabase } from "./corruption/fetch-database.ts";

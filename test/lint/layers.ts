@@ -119,6 +119,7 @@ export const serverFolders: readonly string[] = [
   "methods",
   "access",
   "replication",
+  "condition",
   "requests",
   "audit",
   "quotas",

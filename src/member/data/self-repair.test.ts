@@ -67,7 +67,7 @@ async function fetchFor(cause, { firstCommand = undefined, spareBytes = SEGMENT_
   const locks = { hold() {}, release() {}, abandonReplaced() {} };
   const repair = new SelfRepair({ options, archive: null }, locks, NO_REPAIRS);
   let fetched = null;
-  void repair.fetchForRunning({ member, refuseClients() {} }, cause).then((ending) => {
+  void repair.fetchForRunning({ member, setReceivingDatabase() {} }, cause).then((ending) => {
     fetched = ending.fetched;
   });
   for (let turn = 0; turn < 20; turn++) {

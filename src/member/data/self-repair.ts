@@ -177,7 +177,7 @@ export class SelfRepair {
       divergence: running.member.parts.divergence,
       indexMin,
       isCancelled: () => running.isStopping,
-      onReceiving: (isReceiving) => running.refuseClients(isReceiving),
+      onReceiving: (isReceiving) => running.setReceivingDatabase(isReceiving),
       archiveObstacle: () => {
         if (hasMemoryForRestore(running)) return null;
         const reason =

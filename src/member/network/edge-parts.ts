@@ -19,6 +19,4 @@ export interface EdgeParts {
   readonly commandLine: readonly string[];
   readonly embedding?: Embedding | undefined;
   readonly tracing: Tracing | null;
-  /** Returns whether the member has become ready and opened its client ports. */
-  readonly isServingClients: () => boolean;
 }

@@ -27,7 +27,10 @@ export function latePages(parts: PageParts): MemberPages {
   const metrics: FetchHandler = async (request, info) => (await loadProbes()).serve(request, info);
   const client: FetchHandler = async (request, info) => {
     if (PROBE_TARGET.test(info.target)) return metrics(request, info);
-    if (parts.member.awaitsState() && !STATELESS_PATH.test(new URL(request.url).pathname)) {
+    if (
+      parts.member.condition().isOutdated &&
+      !STATELESS_PATH.test(new URL(request.url).pathname)
+    ) {
       return Response.json({ error: errNoLeader.message }, { status: 503 });
     }
     all ??= loadAll();

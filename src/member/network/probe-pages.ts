@@ -41,7 +41,7 @@ export function probePages(parts: PageParts): ProbePages {
     requestTimeoutMs: member.requestTimeoutMs,
     counters: parts.healthCounters,
     // A sole voter can read while it still checks whether it was removed.
-    isServingClients: config["self-managed"] ? parts.isServingClients : undefined,
+    isServingClients: config["self-managed"] ? () => member.condition().isReady : undefined,
   });
   const metrics = metricsPart((caller) => {
     const isRoot = caller !== null && member.access.refuseAdmin(caller) === null;

@@ -25,8 +25,8 @@ export function readMemberStatus(
     id === memberId || !Number.isNaN(transport.activeSinceMs(id));
   const user = access.isOn() ? access.userName(context) || null : null;
   // Like MemberList, the addresses of members require a login, which outdated access rules cannot verify.
-  const isCatchingUp = member.awaitsState();
-  const isAnonymous = isCatchingUp || (access.isOn() && user === null);
+  const { isOutdated, awaitsRestore } = member.condition();
+  const isAnonymous = isOutdated || (access.isOn() && user === null);
   const listed = isAnonymous ? [] : members;
   const alarms = state.alarms.list().map(({ type }) => ALARM_NAMES.get(type) ?? String(type));
   return {
@@ -35,7 +35,7 @@ export function readMemberStatus(
     name: config.name,
     hasLeader: api.health.hasLeader(),
     isCutOff: isCutOff({ member, transport }),
-    isCatchingUp: isCatchingUp || undefined,
+    isCatchingUp: isOutdated || undefined,
     isLearner: member.followsEtcd || api.health.isLearner(),
     voters: voters.length,
     connectedVoters: voters.filter(isConnected).length,
@@ -43,10 +43,10 @@ export function readMemberStatus(
     isMemoryFull: api.health.isMemoryFull(),
     isDiskFull: isAnonymous ? undefined : api.health.fullDisk() !== null,
     isDiskStalled: api.health.stalledDiskMs() > 0,
-    awaitsRestore: isAnonymous ? undefined : member.awaitsRestore(),
+    awaitsRestore: isAnonymous ? undefined : awaitsRestore,
     management: managementOf({ member, config }) ?? undefined,
     user,
-    isRoot: !isCatchingUp && (!access.isOn() || access.refuse(context, "root") === null),
+    isRoot: !isOutdated && (!access.isOn() || access.refuse(context, "root") === null),
     peerProblems: isAnonymous ? [] : peerProblemsOf({ member, config, transport }),
     otherMembers: listed
       .filter(({ id, clientUrls }) => id !== memberId && clientUrls.length > 0)

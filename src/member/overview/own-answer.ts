@@ -100,7 +100,7 @@ export function ownAnswer(
       isUpToDate,
       isBehind: sample.isBehind,
       failsWrites: sample.failsWrites,
-      awaitsRestore: member.awaitsRestore(),
+      awaitsRestore: member.condition().awaitsRestore,
       uptimeSeconds,
       requestsPerSecond: load.requestsPerSecond,
       fileBytes: sample.databaseFileBytes,

@@ -22,12 +22,6 @@ export interface SplitGuard {
   onForeignLeader(leader: bigint): void;
 }
 
-/**
- * Why clients can connect to a member that is not ready. One that catches up or has a corrupt database is "outdated":
- * it knows neither the current keys nor the current access rules.
- */
-export type EarlyService = "no-quorum" | "outdated";
-
 export class Fence {
   owner: FenceOwner | null = null;
   splitGuard: SplitGuard | null = null;
@@ -35,8 +29,6 @@ export class Fence {
   rejection: EtcdError | null = null;
   /** Error for all requests but reads, while the cluster yields to another one; otherwise null. */
   writeRejection: EtcdError | null = null;
-  /** Null unless the member has opened its client ports before it is ready. */
-  earlyService: EarlyService | null = null;
 
   applyLimit(): number {
     return this.owner === null ? Number.POSITIVE_INFINITY : this.owner.applyLimit();

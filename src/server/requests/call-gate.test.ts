@@ -36,8 +36,7 @@ function open(access = OPEN_ACCESS, parts = {}) {
     },
   };
   const gate = new CallGate({
-    serving: { check: () => null },
-    stall: { cause: null },
+    serving: { check: () => null, condition: () => ({}) },
     corruption,
     clock,
     node,
@@ -117,8 +116,7 @@ describe("CallGate in every state", () => {
     };
     const check = (name) => (is.down || (is.limited && name !== "Liveness") ? `no ${name}` : null);
     return open(access, {
-      serving: { check },
-      stall: { cause: is.stalled ? "disk" : null, endsStreams: is.stalled },
+      serving: { check, condition: () => ({ endsStreams: is.stalled }) },
       isLearner: () => is.learner,
       node: { leader: () => (is.leaderless ? 0n : 1n), onLeadership: () => {} },
     }).gate;

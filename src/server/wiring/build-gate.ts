@@ -2,8 +2,8 @@
 
 import type { MethodHandler, MethodRow } from "../../api/index.ts";
 import { AuditLog } from "../audit/audit-log.ts";
+import type { ServingState } from "../condition/serving-state.ts";
 import { CallGate } from "../requests/call-gate.ts";
-import type { ServingState } from "../requests/serving-state.ts";
 import type { CoreParts } from "./build-core.ts";
 import type { MemberOptions } from "./member-options.ts";
 import type { PartList } from "./part-list.ts";
@@ -21,7 +21,6 @@ export function buildGate(
 
   const gate = new CallGate({
     serving,
-    stall: core.fitness,
     corruption: core.corruption,
     node,
     clock,
@@ -35,8 +34,8 @@ export function buildGate(
   });
   parts.add(gate);
   core.fitness.onStall(() => {
-    if (core.fitness.cause === null) gate.endLeaderStreams();
-    else gate.releaseWaitingClients();
+    if (serving.condition().isStalled) gate.releaseWaitingClients();
+    else gate.endLeaderStreams();
   });
   core.corruption.onCorruption((error) => gate.failLongCalls(error));
   core.divergence.onRejection((error) => gate.failLongCalls(error));

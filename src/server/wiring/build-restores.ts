@@ -53,7 +53,7 @@ export function buildRestores(options: MemberOptions, built: BuiltParts, parts: 
       membership: state.membership,
       reader: options.settings ?? FIXED_SETTINGS,
       proposer: built.proposer,
-      awaitsRestore: built.awaitsRestore,
+      awaitsRestore: () => built.serving.condition().awaitsRestore,
     },
     catchUp,
     flushOwnArchive: async () => {

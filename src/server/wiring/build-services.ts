@@ -1,11 +1,11 @@
 /** Builds the member's services, and puts permission checks, the audit log and usage counters in front of them. */
 
 import type { SettingsService } from "../../api/index.ts";
+import { isBlank, ServingState } from "../condition/serving-state.ts";
 import { LeadershipPolicy } from "../fitness/leadership-policy.ts";
 import { wrapServices } from "../methods/wrap-services.ts";
 import { MemberElections } from "../recipes/member-elections.ts";
 import { MemberLocks } from "../recipes/member-locks.ts";
-import { isBlank, ServingState } from "../requests/serving-state.ts";
 import { CallUsage } from "../usage/call-usage.ts";
 import { HistoryWarning } from "../usage/history-warning.ts";
 import { LoadHistory } from "../usage/load-history.ts";
@@ -32,13 +32,21 @@ export function buildServices(
   const { clock } = options;
   const { access } = core;
   const { store, membership, lessor, instruments } = core.state;
-  const awaitsRestore = (): boolean => options.awaitsRestore === true && isBlank(store, membership);
+  const { fence, corruption, divergence, fitness } = core;
   const serving = new ServingState({
-    fence: core.fence,
-    corruption: core.corruption,
-    divergence: core.divergence,
-    stall: core.fitness,
-    awaitsRestore,
+    stage: "starting",
+    isReceivingDatabase: false,
+    get awaitsRestore() {
+      if (options.awaitsRestore !== true) return false;
+      return isBlank(store, membership, corruption.cause === null && fence.rejection === null);
+    },
+    get hasPeers() {
+      return membership.count() > 1;
+    },
+    fence,
+    corruption,
+    divergence,
+    fitness,
   });
   const spaceParts = buildSpace(options, core, upkeep, serving, parts);
   const { account, disks, diskRelief, reclaimer, prefixQuotas, memberQuotas, space } = spaceParts;
@@ -112,7 +120,7 @@ export function buildServices(
     manager,
     services,
     isLearner,
-    awaitsRestore,
+    serving,
     gate,
     auditLog,
     load,

@@ -16,6 +16,7 @@ import type { Background } from "../../io/index.ts";
 import { MEMBER_ITSELF } from "../../state/auth/index.ts";
 import { CommandKind } from "../../state/machine/index.ts";
 import type { Access } from "../access/access.ts";
+import type { Condition } from "../condition/condition.ts";
 import type { MemberHashes } from "../corruption/member-hashes.ts";
 import type { ClusterManager } from "../membership/cluster-manager.ts";
 import type { MemoryGuard } from "../memory/memory-guard.ts";
@@ -59,10 +60,7 @@ export interface MemberEdge {
   readonly readTop: MemberUsage["read"];
   readonly restores: RestoreParts["restores"];
   readonly restoreAs: RestoreParts["restoreAs"];
-  /** Returns whether the member serves no keys because of --await-restore. */
-  readonly awaitsRestore: () => boolean;
-  /** Returns whether the member has yet to receive the cluster's state, including its users. */
-  readonly awaitsState: () => boolean;
+  condition(): Condition;
   readonly load: () => LoadReport;
   /** Answers questions of this name from other members. */
   readonly answerPeers: PeerRequests["register"];
@@ -119,8 +117,7 @@ export function edgeOf(options: MemberOptions, parts: BuiltParts & RestoreParts)
     load: () => load.report(),
     answerPeers: (name, handler) => parts.peerRequests.register(name, handler),
     hash: (revision, done) => hashes.compute(revision, done),
-    awaitsRestore: parts.awaitsRestore,
-    awaitsState: () => parts.fence.earlyService === "outdated",
+    condition: () => parts.serving.condition(),
     sample: () => sampleOf(options, parts),
     catchUp: (done) => reads.wait(done),
     disarm: (alarm) =>

@@ -11,6 +11,7 @@ export function sampleOf(options: MemberOptions, parts: BuiltParts): MemberSampl
   const { counters } = stateMachine;
   const diskFreeBytes = parts.freeSpace.leastBytes();
   const watch = parts.services.watch.statistics();
+  const { isStalled, isLagging } = parts.serving.condition();
   return {
     memberId: storage.memberId,
     serverVersion: ETCD_VERSION,
@@ -27,9 +28,9 @@ export function sampleOf(options: MemberOptions, parts: BuiltParts): MemberSampl
     slowReadIndexesTotal: parts.reads.slowCount,
     slowApplyTotal: parts.applyObserver.slowCount,
     heartbeatSendFailuresTotal: parts.loop.lateHeartbeats,
-    isBehind: parts.fitness.cause !== null,
+    isBehind: isStalled,
     failsWrites: parts.progress.meter.report().stalledMs >= requestTimeoutMs(options),
-    isCatchingUp: parts.fitness.endsStreams || parts.fence.earlyService === "outdated",
+    isLagging,
     voterCount: parts.node.raft.configuration.voters.length,
     tickDelayMs: parts.loop.tickDelayMs(),
     snapshotAppliesInProgress: parts.loop.installing,

@@ -84,7 +84,7 @@ test("a member that has never served rejects all reads during its first snapshot
     await cluster.until("a leader", () => cluster.leader);
     const instance = await startBehind(cluster, late);
     expect(await count(instance, true)).toBe(errNoLeader);
-    expect(instance.member.edge.awaitsState()).toBe(true);
+    expect(instance.member.edge.condition().isOutdated).toBe(true);
     await cluster.ready();
     await cluster.check();
   });

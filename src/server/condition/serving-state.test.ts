@@ -28,14 +28,15 @@ function allowed({ member }: MemberWorld): string[] {
 
 test.each([
   ["fenced", "fence", { rejection: error }, []],
-  ["starting", "fence", { earlyService: "no-quorum" }, ["Status"]],
+  ["starting", "facts", { stage: "no-quorum" }, ["Status"]],
   ["yielding", "fence", { writeRejection: error }, ["Status", "HashKV", "Range", "Snapshot"]],
   ["corrupt", "corruption", { rejection: error }, ["Status"]],
   ["diverged", "divergence", { rejection: error }, ["Status", "HashKV"]],
 ])("a %s member serves only what its state allows", (_state, part, change, expected) => {
   const world = new MemberWorld().start();
   expect(allowed(world)).toEqual(OPERATIONS);
-  Object.assign(world.member.parts[part], change);
+  const { parts } = world.member;
+  Object.assign(part === "facts" ? parts.serving.facts : parts[part], change);
   expect(allowed(world)).toEqual(expected);
 });
 
