@@ -20,6 +20,8 @@ export interface CallContext {
   readonly viaGateway: boolean;
   /** True for cairn's own clients, whose watchers get more progress notifications than etcd sends. */
   readonly isCairnClient?: boolean;
+  /** True for a gRPC call of etcd's Go client, whose rules for retries the member relies on. */
+  readonly isGoClient?: boolean;
   readonly peerAddress: string;
   /** Monotonic time after which nobody waits for the answer; Infinity without a deadline. */
   readonly deadlineMs: number;

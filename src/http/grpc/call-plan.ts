@@ -118,13 +118,15 @@ export function planCall(head: RequestHead, table: MethodTable, peer: Peer): Cal
   if (idempotencyKey !== undefined && !isValidIdempotencyKey(idempotencyKey)) {
     return refuse(200, 3, errInvalidIdempotencyKey.message);
   }
+  const userAgent = head.field("user-agent") ?? "";
   const context: CallContext = {
     token: token ?? authorization,
     requireLeader,
     clientApiVersion: versionLabel(clientApiVersion),
     peerName: viaGateway ? "" : peer.name,
     viaGateway,
-    isCairnClient: head.field("user-agent") === "cairn-client",
+    isCairnClient: userAgent === "cairn-client",
+    isGoClient: clientApiVersion !== "unknown" && !viaGateway && userAgent.includes("grpc-go/"),
     peerAddress: peer.address,
     deadlineMs: Number.POSITIVE_INFINITY,
     span: null,

@@ -107,6 +107,13 @@ describe("calls under control", () => {
     });
     expect(plain.peerAddress).toMatch(/^127\.0\.0\.1:\d+$/);
     expect(await ask({ authorization: "b" })).toMatchObject({ token: "b" });
+    const [agent, version] = [
+      { "user-agent": "app grpc-go/1.81.0" },
+      { "client-api-version": "3.5" },
+    ];
+    expect((await ask({ ...agent, ...version })).isGoClient).toBe(true);
+    for (const other of [agent, version, { ...agent, ...version, "grpcgateway-accept": "x" }])
+      expect((await ask(other)).isGoClient).toBe(false);
     const full = {
       authorization: "b",
       token: "a",

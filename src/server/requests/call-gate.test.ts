@@ -37,6 +37,7 @@ function open(access = OPEN_ACCESS, parts = {}) {
   };
   const gate = new CallGate({
     serving: { check: () => null, condition: () => ({}) },
+    held: { hold: () => false },
     corruption,
     clock,
     node,

@@ -7,6 +7,8 @@ import { copyBytes } from "../../base/bytes.ts";
 
 /** Memory of an object itself, without the bytes that its fields refer to. */
 const FIELDS_BYTES = 200;
+/** Memory of a waiting call without its request, in bytes. */
+export const CALL_BYTES = 8192;
 
 export function keptMessage<Message>(message: Message): Message {
   if (message instanceof ReceivedWrite) return keptMessage(message.decoded()) as Message;

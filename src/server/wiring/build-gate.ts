@@ -4,8 +4,9 @@ import type { MethodHandler, MethodRow } from "../../api/index.ts";
 import { AuditLog } from "../audit/audit-log.ts";
 import type { ServingState } from "../condition/serving-state.ts";
 import { CallGate } from "../requests/call-gate.ts";
+import { HeldCalls } from "../requests/held-calls.ts";
 import type { CoreParts } from "./build-core.ts";
-import type { MemberOptions } from "./member-options.ts";
+import { type MemberOptions, requestTimeoutMs } from "./member-options.ts";
 import type { PartList } from "./part-list.ts";
 
 export function buildGate(
@@ -19,7 +20,23 @@ export function buildGate(
   const { node, access, applier } = core;
   const { instruments } = core.state;
 
+  const held = new HeldCalls({
+    clock,
+    serving,
+    background: core.background,
+    requestTimeoutMs: requestTimeoutMs(options),
+    reachesLeader: () =>
+      node.isLeader() || (node.leader() !== 0n && !Number.isNaN(core.activeSinceMs(node.leader()))),
+    isLearner: () => followsEtcd || isLearner(),
+    bytesMax: () => core.memory.shares.requestBytes / 2,
+  });
+  const review = (): void => held.review();
+  node.onLeadership(review);
+  core.fitness.onTick(review);
+  parts.add({ onApplied: review, stop: () => held.stop() });
+
   const gate = new CallGate({
+    held,
     serving,
     corruption: core.corruption,
     node,
@@ -52,5 +69,5 @@ export function buildGate(
   const audit = (row: MethodRow, handler: MethodHandler) =>
     auditLog === null ? handler : auditLog.audit(row, handler);
 
-  return { gate, auditLog, audit };
+  return { gate, held, auditLog, audit };
 }

@@ -66,7 +66,7 @@ export function buildServices(
   core.fitness.onTick((fitness) => leadership.update(fitness));
   const admin = buildAdminServices(options, core, upkeep, serving, handOver, disks, parts);
   const { settings, maintenance, memberAuth, health } = admin;
-  const { gate, auditLog, audit } = buildGate(options, core, serving, isLearner, parts);
+  const { gate, held, auditLog, audit } = buildGate(options, core, serving, isLearner, parts);
 
   const recipeParts = {
     stall: core.fitness,
@@ -122,6 +122,7 @@ export function buildServices(
     isLearner,
     serving,
     gate,
+    held,
     auditLog,
     load,
     usage,

@@ -121,6 +121,7 @@ export class Member {
           parts.clusterClock.onConnected(member);
           parts.disks.onConnected(member);
           if (this.#takesPart) parts.loop.memberConnected(member);
+          parts.held.review();
         },
         beginSnapshot: (transfer) =>
           this.#takesPart && !parts.divergence.hasDiverged(transfer.message.from)
