@@ -27,7 +27,7 @@ function pausesUpTo(seconds) {
 
 const BOUNDS = {
   "returns/follower": { putFailedPercent: FEW_PERCENT, largePutFailedPercent: FEW_PERCENT },
-  "cannot-dial/follower": pausesUpTo(SECONDS_MAX),
+  "cannot-dial/follower": { ...pausesUpTo(SECONDS_MAX), putFailedPercent: 2 * FEW_PERCENT },
   "shared-stall/leader": pausesUpTo(SHARED_STALL_SECONDS + SECONDS_MAX),
   "wrong-mtu/leader": pausesUpTo(SECONDS_MAX),
   "quiet-wrong-mtu/follower": {},

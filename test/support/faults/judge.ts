@@ -10,7 +10,13 @@ const SOURCES = join(import.meta.dir, "judge");
 const REFERENCE = join(repositoryDirectory, ".reference");
 
 /** Any of these figures of a cell is a bug, whatever other stores do. */
-export const VIOLATIONS = ["staleReads", "wrongEvents", "earlyExpiries", "unhealthyMembers"];
+export const VIOLATIONS = [
+  "staleReads",
+  "wrongEvents",
+  "doubledWrites",
+  "earlyExpiries",
+  "unhealthyMembers",
+];
 
 /** judge/report.go describes the fields. */
 export interface Report {

@@ -16,6 +16,8 @@ type watch struct {
 	seen       map[int64]bool
 	opened     time.Time
 	longestLag time.Duration
+	// The first revision of each value, by its beginning. Every put has a random value.
+	values map[string]int64
 }
 
 var errWatchClosed = errors.New("the watch was closed")
@@ -36,6 +38,7 @@ func (j *judge) startWatches(kind string, requiresLeader bool) {
 			return
 		}
 		w := &watch{kind: kind, revision: created.Header.Revision, seen: map[int64]bool{}, opened: time.Now()}
+		w.values = map[string]int64{}
 		j.watches = append(j.watches, w)
 		go func() {
 			for j.follow(w, responses); ctx.Err() == nil; j.follow(w, responses) {
@@ -63,6 +66,12 @@ func (j *judge) follow(w *watch, responses clientv3.WatchChan) {
 				}
 				w.revision = event.Kv.ModRevision
 				w.seen[w.revision] = true
+				value := string(event.Kv.Value[:smallBytes])
+				if first, isKnown := w.values[value]; !isKnown {
+					w.values[value] = w.revision
+				} else if first != w.revision {
+					j.figures["doubledWrites"]++
+				}
 			}
 		})
 	}
