@@ -2,10 +2,10 @@
 import { type ActiveAlarm, ALARM_NAMES, alarmText, type HealthService } from "../../api/index.ts";
 import { CAIRN_VERSION, ETCD_VERSION } from "../../base/version.ts";
 import type { Alarms, Membership } from "../../state/cluster/index.ts";
-import type { ServingState } from "../condition/serving-state.ts";
 import type { MemoryGuard } from "../memory/memory-guard.ts";
 import type { NodeView } from "../replication/node-view.ts";
 import type { Reads } from "../replication/reads.ts";
+import type { ServingState } from "../requests/serving-state.ts";
 
 export interface HealthParts {
   readonly node: NodeView;

@@ -16,10 +16,10 @@ import {
 import { budget, runSteps, type Steps } from "../../base/budget.ts";
 import { type LeaseKeys, putNeed, txnNeed } from "../../state/machine/index.ts";
 import type { Access } from "../access/access.ts";
-import type { ServingState } from "../condition/serving-state.ts";
 import type { MemoryGuard } from "../memory/memory-guard.ts";
 import type { Waiter } from "../requests/proposal-queue.ts";
 import type { Proposer } from "../requests/proposer.ts";
+import type { ServingState } from "../requests/serving-state.ts";
 import type { PrefixQuotaGuard, TxnDemands } from "./prefix-quota-guard.ts";
 import { type RewrittenState, rewrittenByPut, rewrittenByTxn } from "./rewritten-bytes.ts";
 import type { SpaceAccount } from "./space-account.ts";

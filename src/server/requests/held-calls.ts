@@ -17,8 +17,8 @@ import {
 import type { Background, Clock, Timer } from "../../io/index.ts";
 import { isLargeTxn } from "../../state/machine/index.ts";
 import { allows } from "../condition/restrictions.ts";
-import type { ServingState } from "../condition/serving-state.ts";
 import { CALL_BYTES, keptMessage, messageBytes } from "./kept-message.ts";
+import type { ServingState } from "./serving-state.ts";
 
 const HELD_SHARE_OF_DEADLINE = 0.1;
 

@@ -2,12 +2,12 @@
 
 import { MemberAuth } from "../auth/member-auth.ts";
 import { Passwords } from "../auth/passwords.ts";
-import type { ServingState } from "../condition/serving-state.ts";
 import { MemberHealth } from "../maintenance/member-health.ts";
 import { MemberMaintenance } from "../maintenance/member-maintenance.ts";
 import { FIXED_SETTINGS, MemberSettings } from "../maintenance/member-settings.ts";
 import type { DiskGuard } from "../quotas/disk-guard.ts";
 import { type HandOverParts, transferTo } from "../replication/hand-over.ts";
+import type { ServingState } from "../requests/serving-state.ts";
 import type { CoreParts } from "./build-core.ts";
 import type { UpkeepParts } from "./build-upkeep.ts";
 import type { MemberOptions } from "./member-options.ts";

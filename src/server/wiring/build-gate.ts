@@ -2,9 +2,9 @@
 
 import type { MethodHandler, MethodRow } from "../../api/index.ts";
 import { AuditLog } from "../audit/audit-log.ts";
-import type { ServingState } from "../condition/serving-state.ts";
 import { CallGate } from "../requests/call-gate.ts";
 import { HeldCalls } from "../requests/held-calls.ts";
+import type { ServingState } from "../requests/serving-state.ts";
 import type { CoreParts } from "./build-core.ts";
 import { type MemberOptions, requestTimeoutMs } from "./member-options.ts";
 import type { PartList } from "./part-list.ts";

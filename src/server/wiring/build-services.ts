@@ -1,11 +1,11 @@
 /** Builds the member's services, and puts permission checks, the audit log and usage counters in front of them. */
 
 import type { SettingsService } from "../../api/index.ts";
-import { isBlank, ServingState } from "../condition/serving-state.ts";
 import { LeadershipPolicy } from "../fitness/leadership-policy.ts";
 import { wrapServices } from "../methods/wrap-services.ts";
 import { MemberElections } from "../recipes/member-elections.ts";
 import { MemberLocks } from "../recipes/member-locks.ts";
+import { isBlank, ServingState } from "../requests/serving-state.ts";
 import { CallUsage } from "../usage/call-usage.ts";
 import { HistoryWarning } from "../usage/history-warning.ts";
 import { LoadHistory } from "../usage/load-history.ts";

@@ -1,7 +1,6 @@
 /** Builds the components that account for the member's space, admit writes and reclaim history. */
 
 import { whenResponsive } from "../../io/index.ts";
-import type { ServingState } from "../condition/serving-state.ts";
 import { UnusedLeases } from "../lease/unused-leases.ts";
 import { DiskGuard } from "../quotas/disk-guard.ts";
 import { DiskRelief } from "../quotas/disk-relief.ts";
@@ -17,6 +16,7 @@ import { SpaceReclaimer } from "../quotas/space-reclaimer.ts";
 import { StalledReaders } from "../quotas/stalled-readers.ts";
 import { WaitingWrites } from "../quotas/waiting-writes.ts";
 import { WriteAdmission } from "../quotas/write-admission.ts";
+import type { ServingState } from "../requests/serving-state.ts";
 import { SpaceUsage } from "../usage/space-usage.ts";
 import { SpaceWatch } from "../usage/space-watch.ts";
 import type { CoreParts } from "./build-core.ts";

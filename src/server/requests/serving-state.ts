@@ -2,8 +2,8 @@
 import type { EtcdError } from "../../api/index.ts";
 import type { Store } from "../../mvcc/index.ts";
 import type { Membership } from "../../state/cluster/index.ts";
-import { type Condition, conditionOf, type Facts } from "./condition.ts";
-import { allows, type Operation } from "./restrictions.ts";
+import { type Condition, conditionOf, type Facts } from "../condition/condition.ts";
+import { allows, type Operation } from "../condition/restrictions.ts";
 
 export class ServingState {
   readonly facts: Facts;
