@@ -125,7 +125,7 @@ export function tracers(work: string, packed: () => string[]): Rows {
         'export default { compatibilityDate: "2026-01-01" };',
       );
       write(
-        join(project, "routes/kv.mjs"),
+        join(project, "routes/kv.ts"),
         `${sourceOf(entry)} export default defineEventHandler(use);`,
       );
       run(project, [
