@@ -25,7 +25,7 @@ export const authDivergences: readonly Divergence[] = [
     id: "leases-and-strangers",
     section: "users",
     topic: "Client certificates whose common name is not a user",
-    etcd: "Can list, renew and revoke leases that have no keys",
+    etcd: "Can list and renew all leases, and revoke leases that have no keys",
     cairn: "Can grant leases and read their TTLs, but have no other access to leases or keys",
     expect: (step) => (isStrangerWithLease(step) ? DENIED : undefined),
   },
