@@ -5,6 +5,7 @@ unit=/etc/systemd/system/etcd.service
 # systemd applies drop-ins in the order of their names, so those of the operator override this one.
 defaults=$unit.d/0-etcd-defaults.conf
 state=/var/lib/cairn-kv
+pending=$state/pending-migration
 guide=/usr/share/doc/cairn-kv/docs/guides/migrating-from-etcd.md
 dpkg_files=${DPKG_ADMINDIR:-/var/lib/dpkg}/info/etcd-server.list
 getent group etcd >/dev/null || groupadd --system etcd
@@ -51,7 +52,10 @@ last_run() {
   journalctl -q -o export -n 1 "_SYSTEMD_INVOCATION_ID=$id" _COMM=etcd | sed -n 's/^_CMDLINE=//p'
   journalctl -q -o cat "_SYSTEMD_INVOCATION_ID=$id" | sed -nE '500q
     s/.*"variable-name": ?"(ETCD_\w+)", ?"variable-value": ?"(.*)"\}$/\1=\2/p
+    s/.*loaded server configuration.*"path": ?"([^"]*)".*/ETCD_CONFIG_FILE=\1/p
     s/.*recognized and used environment variable (ETCD_)/\1/p'
+  # The start of a long run may have been rotated away, but etcd also names its directory when it stops.
+  journalctl -q -o cat -n 50 "_SYSTEMD_INVOCATION_ID=$id" | sed -nE 's/.*closed etcd server.*"data-dir": ?"(\/[^"]*)".*/ETCD_DATA_DIR=\1/p'
 } 2>/dev/null
 
 # Only the member can tell which settings result from all files, so it checks them itself (pending-migration.ts).
@@ -59,22 +63,25 @@ require_migration() {
   # The unit would otherwise give the data to the user etcd, and deny root access to it.
   ! mentions '^User=' || mentions '^User=etcd$' || add_defaults ExecStartPre= Group= 'CapabilityBoundingSet=~'
   mkdir -p $unit.d $state
-  (umask 077 && last_run >$state/pending-migration)
+  # After a start that was rejected, the last run is no longer etcd's.
+  [ -e $pending ] || (umask 077 && set -C && last_run >$pending)
   chown -R etcd: $state
   cat >$unit.d/zz-cairn-migration.conf <<END
 # While the file named here exists, the member starts only with etcd's settings and data.
 [Service]
-Environment=CAIRN_PENDING_MIGRATION=$state/pending-migration
+Environment=CAIRN_PENDING_MIGRATION=$pending
 StateDirectory=cairn-kv
 END
   say "this machine had etcd, so the member will not start without its data. See $guide"
-  [ -s $unit ] || say "if you had edited the unit of etcd's package in place, its removal has deleted those settings. Check 'systemctl cat etcd' and $conf before you start the service."
+  grep -v ^ETCD_DATA_DIR= $pending | grep -qE '^ETCD_| -' ||
+    say "warning: the journal lacks etcd's settings, so the member cannot compare them with its own. Edits of etcd's packaged unit were deleted with it. Check the data directory and the TLS settings in 'systemctl cat etcd' and $conf before you start the service."
 }
 
 set_up() {
   # Older packages of etcd mask the unit when they are removed.
   ! command -v deb-systemd-helper >/dev/null || deb-systemd-helper unmask etcd.service >/dev/null || true
-  rm -rf $state $defaults $unit.d/zz-cairn-migration.conf
+  rm -f $defaults $unit.d/zz-cairn-migration.conf
+  [ ! -e $conf.replaces-etcd ] || rm -f $pending
   for saved in $conf.rpmsave $conf.rpmorig $conf.dpkg-old; do
     if [ -e "$saved" ] && is_shipped_conf; then cp -p "$saved" $conf && say "restored $conf from $saved."; fi
   done
@@ -91,12 +98,17 @@ set_up() {
       ! mentions 'ETCD_NAME=|[ ="]--?name[ =]' || sed -i '/^ETCD_NAME=/d' $conf
       ! mentions 'ETCD_DATA_DIR=|-data-dir' || sed -i '/^ETCD_DATA_DIR=/d' $conf
     fi
-    ! exists /var/lib/etcd/member /var/lib/etcd/default/member || require_migration
+    last_data=$(last_run | sed -nE 's/(^ETCD_DATA_DIR=|.*-data-dir[= ])([^ ]*).*/\2/p' | tail -n 1)
+    if exists $pending /var/lib/etcd/member /var/lib/etcd/default/member "${last_data:+$last_data/member}"; then
+      require_migration
+    else
+      say "found no former etcd.service. If this machine has data of etcd, read $guide before you start the service."
+    fi
     # The clients of an existing member may rely on its history.
-    [ -n "$(ls -A /var/lib/etcd 2>/dev/null)" ] || mentions 'ETCD_DATA_DIR=|-data-dir' ||
+    [ -n "$(ls -A /var/lib/etcd 2>/dev/null)" ] || [ -e $pending ] || mentions 'ETCD_DATA_DIR=|-data-dir' ||
       grep -q ETCD_COMPACT_WHEN_FULL $conf || { echo; echo ETCD_COMPACT_WHEN_FULL=true; } >>$conf
   fi
-  [ ! -s $unit ] || say "$unit stays in effect instead of this package's unit. It must run /usr/bin/etcd."
+  [ ! -s $unit ] || say "$unit stays in effect instead of this package's unit. If it runs another executable than /usr/bin/etcd, change only that path, and keep the arguments."
 }
 
 # At a first installation, dpkg passes "configure" without a previous version, and rpm passes 1.

@@ -17,6 +17,8 @@ import { EXIT_FAILED, failStart } from "./refuse.ts";
 import { runMember } from "./run-member.ts";
 import { flagOf, setFlag } from "./set-flag.ts";
 
+const ACCESS_HINT = " (if it is there, check the mount, and that the service's user owns it)";
+
 /** Runs the member only if it has etcd's settings and data, and deletes the file once it has started. */
 export async function runMigratedMember(
   path: string,
@@ -62,8 +64,9 @@ export function settingsError(lastRun: string, given: ReadonlyMap<string, string
 function dataError(config: Config): string | null {
   const disk = new BunDisk();
   const { databasePath, walDirectory } = memberPaths(config["data-dir"], config["wal-dir"]);
-  if (!disk.exists(databasePath)) return `finds no data in ${config["data-dir"]}`;
-  if (!hasSegments({ disk, walDirectory })) return `finds no write-ahead log in ${walDirectory}`;
+  if (!disk.exists(databasePath)) return `finds no data in ${config["data-dir"]}${ACCESS_HINT}`;
+  if (!hasSegments({ disk, walDirectory }))
+    return `finds no write-ahead log in ${walDirectory}${ACCESS_HINT}`;
   const image = DatabaseImage.open(disk, databasePath);
   if (typeof image === "string") return `cannot read its database: ${image}`;
   const stored = storedMembersOf(image).members.map(({ clientUrls }) => clientUrls.toSorted());

@@ -35,7 +35,7 @@ cd /cairn-test
 export DEBIAN_FRONTEND=noninteractive PATH=/usr/sbin:/usr/bin:/sbin:/bin
 printf '#!/bin/sh\\nexit 101\\n' >/usr/sbin/policy-rc.d
 chmod +x /usr/sbin/policy-rc.d
-rm -rf /var/lib/etcd /etc/etcd /etc/apt/sources.list* /var/lib/apt/lists/* /etc/apt/apt.conf.d/*
+rm -rf /var/lib/etcd /etc/etcd /var/log/journal /etc/apt/sources.list* /var/lib/apt/lists/* /etc/apt/apt.conf.d/*
 : >/var/lib/dpkg/triggers/File
 apt() { apt-get -y -qq -o APT::Sandbox::User=root -o Dpkg::Use-Pty=0 "$@"; }
 fails() { if "$@"; then return 1; fi; }

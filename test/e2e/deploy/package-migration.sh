@@ -45,7 +45,7 @@ start() {
 }
 
 stop() {
-  if [ -d /run/systemd/system ]; then systemctl stop etcd; else kill $member && { wait $member || true; }; fi
+  if [ -d /run/systemd/system ]; then systemctl stop etcd; else kill "$member" && { wait "$member" || true; }; fi
 }
 
 # configure PLACE DATA: gives etcd an address and mutual TLS, with its settings in PLACE and its data as DATA says.
@@ -114,4 +114,12 @@ expect_same_member() {
   while [ -e /var/lib/cairn-kv/pending-migration ]; do sleep 0.05; done
   stop
   etcd --version | grep cairn
+}
+
+# Without systemd, makes journalctl report the service's latest run, with the command line that the unit has now.
+record_journal() {
+  cp /tmp/log /tmp/journal
+  printf '%s\n' INVOCATION_ID=1 "_CMDLINE=$(directive ExecStart | sed 's/ [$]DAEMON_ARGS//')" >>/tmp/journal
+  printf '#!/bin/sh\ncat /tmp/journal\n' >/usr/bin/journalctl
+  chmod +x /usr/bin/journalctl
 }

@@ -110,6 +110,33 @@ describe.skipIf(isSkipped)("a migration from the distribution's etcd", () => {
       cp /tmp/unit $UNIT
       expect_same_member`);
     expect(output).toContain(`this member replaces etcd, but ${error}`);
+    expect(output).toContain("warning: the journal lacks etcd's settings");
+  });
+
+  test("etcd's last run reveals lost flags, even after a purge of either package", () => {
+    const output = onMachine(`${DEBIAN}
+      configure packaged-unit volume
+      record_journal
+      package --purge etcd-server
+      for attempt in 1 2; do
+        package --install cairn-kv_1_*.deb
+        fails start
+        record_journal
+        package --purge cairn-kv
+      done`);
+    expect(output.match(/lacks settings of etcd's last run.*--client-cert-auth/g)).toHaveLength(2);
+    expect(output).not.toContain("the journal lacks");
+  });
+
+  test("the end of etcd's last run reveals that the default directory is stale", () => {
+    const output = onMachine(`${DEBIAN}
+      configure defaults-file stale-copy
+      sed -i /ETCD_DATA_DIR/d /etc/default/etcd
+      sed -i '1,/serving client/d' /tmp/log
+      record_journal
+      migrate
+      fails start`);
+    expect(output).toContain("last run: --data-dir=/srv/volume/data.");
   });
 
   test.each(["confold", "confnew"])("a YAML file named etcd.conf survives --force-%s", (choice) => {
