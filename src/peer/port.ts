@@ -161,8 +161,6 @@ export interface PeerTransport {
    * one to another connection.
    */
   checksProposalTerms?(member: bigint): boolean;
-  /** The last measured round trip. NaN if it is not known. */
-  roundTripMs(member: bigint): number;
   /**
    * Says why a leader must not rely on this member when it reads by its lease, in words for the
    * log. Null means that it may: when the two members last connected, the other one said that it

@@ -257,10 +257,6 @@ export class SimTransport implements PeerTransport {
     return !this.isOldRelease && this.network.endpoint(member)?.isOldRelease === false;
   }
 
-  roundTripMs(member: bigint): number {
-    return Number.isNaN(this.activeSinceMs(member)) ? Number.NaN : 1;
-  }
-
   leaseObstacle(member: bigint): string | null {
     const peer = this.network.endpoint(member);
     const own = this.leaseSettings;

@@ -171,10 +171,6 @@ export class EtcdTransport implements PeerTransport {
     return this.#peers.get(member)?.activeSinceMs ?? Number.NaN;
   }
 
-  roundTripMs(): number {
-    return Number.NaN;
-  }
-
   leaseObstacle(): string {
     return "it runs etcd";
   }

@@ -35,10 +35,6 @@ export class NoPeers implements PeerTransport {
     return Number.NaN;
   }
 
-  roundTripMs(): number {
-    return Number.NaN;
-  }
-
   leaseObstacle(_member: bigint): string | null {
     return NEVER_MET;
   }

@@ -39,7 +39,7 @@ test.each([append, propose])(
     expect(await urgentMs()).toBeLessThan(10);
     expect(await network.until(() => b.arrivals.includes(bulk.kind))).toBeGreaterThan(9000);
     await network.pass(10);
-    expect(a.transport.roundTripMs(b.id)).toBeLessThan(10);
+    expect(a.transport.statistics()[0].roundTripMs).toBeLessThan(10);
     expect(disconnects()).toBe(0);
   },
 );

@@ -125,8 +125,8 @@ describe("messages", () => {
 
   test("round trips are measured and bytes are counted", async () => {
     const [a, b] = await pair();
-    await until(() => a.transport.roundTripMs(b.id) >= 0);
-    expect(a.transport.roundTripMs(b.id)).toBeLessThan(1000);
+    await until(() => a.transport.statistics()[0].roundTripMs >= 0);
+    expect(a.transport.statistics()[0].roundTripMs).toBeLessThan(1000);
     a.transport.send([append(a, b, 1, 10_000)]);
     await until(() => a.transport.statistics()[0]!.counters.sentBytes > 10_000);
     await until(() => b.transport.statistics()[0]!.counters.receivedBytes > 10_000);

@@ -245,10 +245,6 @@ export class SocketPeerTransport implements PeerTransport, PeerServices, Accepto
     return this.#table.get(member)?.checksProposalTerms ?? false;
   }
 
-  roundTripMs(member: bigint): number {
-    return this.#table.get(member)?.roundTripMs ?? Number.NaN;
-  }
-
   leaseObstacle(member: bigint): string | null {
     const link = this.#table.get(member);
     return link === null ? NEVER_MET : link.leaseObstacle;
