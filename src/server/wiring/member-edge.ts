@@ -1,6 +1,6 @@
 /**
  * Interface between a member and the code around it: listeners, pages, metrics, peers, and the
- * migration from etcd. Nothing outside of the server reaches further into a member.
+ * migration from etcd.
  */
 import {
   AlarmRequestAlarmAction,
