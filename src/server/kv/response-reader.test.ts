@@ -334,6 +334,7 @@ test("the memory guard sees a few large values, but not those that a limit or fi
   };
   const memory = {
     limitBytes: Number.POSITIVE_INFINITY,
+    growth: { responseBytesMax: Infinity },
     shares: { answerBytes: 1 << 20 },
     refuseAnswer,
   };
@@ -419,6 +420,7 @@ test("reads that do not fit into memory together finish one after the other", ()
   };
   const memory = {
     limitBytes: Number.POSITIVE_INFINITY,
+    growth: { responseBytesMax: Infinity },
     shares: { answerBytes: 4 << 20 },
     refuseAnswer,
   };

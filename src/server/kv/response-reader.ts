@@ -170,7 +170,7 @@ export class ResponseReader {
 }
 
 function sizeLimit({ responseBytesMax, memory }: ResponseReaderParts): number {
-  return Math.min(responseBytesMax, memory.limitBytes);
+  return Math.min(responseBytesMax, memory.limitBytes, memory.growth.responseBytesMax);
 }
 
 function tooLarge(parts: ResponseReaderParts): EtcdError {

@@ -14,12 +14,17 @@ const ALLOWANCE_BYTES_MAX = 8 * 1024 * 1024;
  */
 const LOADED_BYTES = 64 * 1024 * 1024;
 const EMPTY_STORE_BYTES = 2 * 1024 * 1024;
+/** Copies of a response that the member and its program hold together. */
+const RESPONSE_COPIES = 4;
+/** Responses of this size are always allowed, so that a full store can be read in pages. */
+const RESPONSE_BYTES_MIN = 4 * 1024 * 1024;
 
 export class GrowthLimit {
   isExceeded = false;
   /** Whether the garbage of a heavy load is about to fill the group, so that writes should pause. */
   isOutrun = false;
   allowanceBytes = 0;
+  responseBytesMax = Number.POSITIVE_INFINITY;
   /** Smallest size since the group last had room. It begins at 0, so that restarts cannot add up allowances. */
   #baseBytes = 0;
 
@@ -29,6 +34,8 @@ export class GrowthLimit {
     this.allowanceBytes = Math.min(groupLimitBytes * ALLOWANCE_PART, ALLOWANCE_BYTES_MAX);
     this.#baseBytes = hasRoom ? storeBytes : Math.min(this.#baseBytes, storeBytes);
     this.isOutrun = ownBytes > storeBytes + LOADED_BYTES && marks.pressureOf(ownBytes) >= 2;
+    const freeBytes = marks.limitBytes - storeBytes - LOADED_BYTES;
+    this.responseBytesMax = Math.max(Math.floor(freeBytes / RESPONSE_COPIES), RESPONSE_BYTES_MIN);
     // A store of two allowances is small, unless the member has already passed a mark.
     const baseBytes = Math.max(
       this.#baseBytes,

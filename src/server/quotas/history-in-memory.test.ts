@@ -1,5 +1,11 @@
 import { describe, expect, mock, test } from "bun:test";
-import { encodePutRequest, errMemoryFull } from "../../api/index.ts";
+import {
+  decodeRangeRequest,
+  encoded,
+  encodePutRequest,
+  encodeRangeRequest,
+  errMemoryFull,
+} from "../../api/index.ts";
 import { utf8 } from "../../base/bytes.ts";
 import { SimClock } from "../../io/testing/sim-clock.ts";
 import { testShare } from "../../io/testing/test-seed.ts";
@@ -423,4 +429,21 @@ test("the writes to a store of open pause while their garbage fills the control 
   ownMib = 60;
   world.run(500);
   expect([store.revision(), errorOf(world, call)]).toEqual([revision + 1, null]);
+});
+
+test("a store of open sends no response that would fill the control group in its program", () => {
+  let freeMib = 400;
+  const group = () => ({ limitBytes: 512 * MIB, freeBytes: freeMib * MIB });
+  const world = startOpened(512, { residentBytes: () => 40 * MIB, group, collect() {} });
+  for (let i = 0; i < 5; i++) errorOf(world, world.put(`key${i}`, "x".repeat(1_000_000)));
+  const list = (limit) => {
+    const call = newTestCall();
+    const request = encoded(encodeRangeRequest, { key: utf8("k"), range_end: utf8("l"), limit });
+    world.run(2000);
+    world.member.services.kv.range(decodeRangeRequest(request), call);
+    return errorOf(world, call)?.message ?? null;
+  };
+  expect(list(5)).toBeNull();
+  freeMib = 10;
+  expect([list(5), list(4)]).toEqual([expect.stringContaining("in pages"), null]);
 });

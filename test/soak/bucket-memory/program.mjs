@@ -7,7 +7,7 @@ const { step, history, ownMib, valueBytes, keyCount, writeCount, batch, retentio
 const WRITERS = 6;
 globalThis.own = Buffer.alloc(ownMib << 20, 1);
 const kv = await open("s3://bucket/store", { history: retention, timeout: 120_000 });
-const report = { writes: 0, rejection: null };
+const report = { writes: 0, keys: 0, revisions: 0, rejection: null };
 
 /** Writes a batch of keys in one transaction. A queue deletes an old batch for each new one. */
 async function write(number) {
@@ -30,8 +30,10 @@ async function runWriter(_, first) {
 
 if (step === "write") await Promise.all(Array.from({ length: WRITERS }, runWriter));
 if (step === "write") await kv.delete("k/0/0");
-report.keys = await kv.count("k/");
-report.first = (await kv.list("k/", { limit: 1 })[Symbol.asyncIterator]().next()).value?.revision;
+for await (const { revision } of kv.list("k/")) {
+  report.keys++;
+  report.revisions += revision;
+}
 if (step === "empty") {
   await kv.deleteAll("k/");
   await write(0);

@@ -72,7 +72,9 @@ export async function runTrial(project, limitMib, task) {
     throw new Error(`unexpected end of the writes: ${JSON.stringify(written)}`);
   }
   const starts = [await run("read", !task.isClean), await run("empty", true)];
-  if (starts.some(({ keys, first }) => keys !== written.keys || first !== written.first)) {
+  if (
+    starts.some(({ keys, revisions }) => keys !== written.keys || revisions !== written.revisions)
+  ) {
     throw new Error(`the store has changed: ${JSON.stringify([written, ...starts])}`);
   }
   const writtenMb = Math.round((written.writes * task.batch * task.valueBytes) / 1e6);
