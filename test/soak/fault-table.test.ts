@@ -50,8 +50,9 @@ for (const [cell, bounds] of Object.entries(BOUNDS)) {
       judge: await building,
       holdSeconds: HOLD_SECONDS,
     });
+    // A figure that is missing fails too.
     const exceeded = Object.entries({ ...ALWAYS, ...bounds })
-      .filter(([name, max]) => result.figures[name] > max)
+      .filter(([name, max]) => !(result.figures[name] <= max))
       .map(([name, max]) => `${name} ${result.figures[name]} > ${max}`);
     expect(exceeded, JSON.stringify(result, null, 2)).toEqual([]);
   });

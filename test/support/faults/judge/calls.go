@@ -176,7 +176,7 @@ func (j *judge) read(ctx context.Context, client *clientv3.Client) error {
 	}
 	j.locked(func() {
 		if j.lag(response.Header.Revision, began) > 0 {
-			j.figures["staleReads"]++
+			j.figures[staleReads]++
 		}
 		j.checkExpiring(response, began)
 	})

@@ -61,7 +61,7 @@ func main() {
 		kinds:     map[string]*callRecord{},
 		errors:    map[string]*errorRecord{},
 		expiring:  map[string]*expiringLease{},
-		figures:   map[string]float64{},
+		figures:   map[string]float64{staleReads: 0, wrongEvents: 0, doubledWrites: 0, earlyExpiries: 0},
 	}
 	deadline := time.AfterFunc(startTimeout, func() { log.Fatal("not every member serves") })
 	j.startWatches("leaderWatch", true)

@@ -2,8 +2,16 @@ package main
 
 import "time"
 
+// The counts of violations, which every report has.
+const (
+	staleReads    = "staleReads"
+	wrongEvents   = "wrongEvents"
+	doubledWrites = "doubledWrites"
+	earlyExpiries = "earlyExpiries"
+)
+
 type report struct {
-	// A figure that is zero may be missing. Less is better for all of them.
+	// Other counts are missing if they are zero. Less is better for all figures.
 	Figures map[string]float64     `json:"figures"`
 	Calls   map[string]*callRecord `json:"calls"`
 	// Times count from the moment at which the judge was ready.
@@ -27,7 +35,7 @@ func (j *judge) report(end time.Time) report {
 		}
 		for _, each := range j.writes {
 			if each.revision <= w.revision && !w.seen[each.revision] {
-				j.figures["wrongEvents"]++
+				j.figures[wrongEvents]++
 			}
 		}
 	}
@@ -38,7 +46,7 @@ func (j *judge) report(end time.Time) report {
 			j.figures["keptLeases"]++
 		}
 		if lease.isLost {
-			j.figures["earlyExpiries"]++
+			j.figures[earlyExpiries]++
 		}
 	}
 	return report{j.figures, j.kinds, j.errors}

@@ -62,7 +62,7 @@ func (j *judge) follow(w *watch, responses clientv3.WatchChan) {
 		j.locked(func() {
 			for _, event := range response.Events {
 				if event.Kv.ModRevision <= w.revision {
-					j.figures["wrongEvents"]++
+					j.figures[wrongEvents]++
 				}
 				w.revision = event.Kv.ModRevision
 				w.seen[w.revision] = true
@@ -70,7 +70,7 @@ func (j *judge) follow(w *watch, responses clientv3.WatchChan) {
 				if first, isKnown := w.values[value]; !isKnown {
 					w.values[value] = w.revision
 				} else if first != w.revision {
-					j.figures["doubledWrites"]++
+					j.figures[doubledWrites]++
 				}
 			}
 		})
