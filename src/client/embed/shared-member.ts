@@ -32,6 +32,8 @@ import {
 const STARTS_MAX = 20;
 const PAUSE_MS = 10;
 const SLOW_START_MS = 10_000;
+/** This warning does not concern `cairn ctl`, which refuses the writes that would bypass an archive. */
+const ARCHIVE_OMITTED = '"msg":"starting without --archive';
 
 /** `directory` is a real path. Resolves with null if there is no place for a socket. */
 export async function attachSharedMember(
@@ -120,6 +122,7 @@ function attach(
     const others = new OtherPrograms(socket, historyMs);
     const onUrl = (url: string): void => {
       onLine = (line) => {
+        if (tool !== undefined && line.includes(ARCHIVE_OMITTED)) return;
         if (!others.receive(line)) printWarning(line);
       };
       resolve({ ...attachedMember(directory, url, socket, tool !== undefined), others });

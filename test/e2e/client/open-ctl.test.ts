@@ -149,7 +149,8 @@ describeLong("cairn ctl and an embedded store", () => {
         expect.stringContaining("last used with an archive"),
       ]);
     }
-    expect((await ctl(store, "get", "a")).output).toBe("a\n2\n");
+    const { output, errors } = await ctl(store, "get", "a");
+    expect([output, errors]).toEqual(["a\n2\n", expect.not.stringContaining("--archive")]);
     await (await open(store)).close();
     expect((await ctl(store, "put", "a", "3")).status).toBe(0);
     await runWith({ archive });
