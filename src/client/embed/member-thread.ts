@@ -24,7 +24,8 @@ const IDLE_MS = 10_000;
 const idle = new Set<Worker>();
 
 function idleWorker(code: string): Worker {
-  const [worker = new Worker(code, { workerData: executablePath() })] = idle;
+  // With `new Worker`, Turbopack would compile every file of the package as a possible entry, and fail.
+  const [worker = Reflect.construct(Worker, [code, { workerData: executablePath() }])] = idle;
   idle.delete(worker);
   worker.ref();
   return worker;
