@@ -61,6 +61,18 @@ test("buffers shrink with a small memory limit", () => {
     objectBytes: 2 * MIB,
     mergedBytes: 4 * MIB,
     uploads: 1,
+    partBytes: MIB,
+    downloadBytes: 4 * MIB,
+    batchBytes: 2 * MIB,
+    pageCacheBytes: 4 * MIB,
   });
-  expect(bufferSizes()).toEqual({ objectBytes: 8 * MIB, mergedBytes: 16 * MIB, uploads: 4 });
+  expect(bufferSizes()).toEqual({
+    objectBytes: 8 * MIB,
+    mergedBytes: 16 * MIB,
+    uploads: 4,
+    partBytes: 4 * MIB,
+    downloadBytes: 64 * MIB,
+    batchBytes: 64 * MIB,
+    pageCacheBytes: 256 * MIB,
+  });
 });

@@ -35,6 +35,8 @@ async function archivedCluster(memberCount: number, neededRelease = "") {
     random: new SeededRandom(1),
     clock: log.clock,
     logger: log.logger,
+    memory: { residentBytes: () => 0 },
+    memoryLimitBytes: Number.POSITIVE_INFINITY,
   } as unknown as MemberOptions;
   const byName = parseInitialCluster(options.initialCluster);
   const { clusterId } = initialClusterOf(byName, options.clusterToken, options.newDigest);
