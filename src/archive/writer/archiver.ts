@@ -278,7 +278,7 @@ export class Archiver {
     }
     const intervalMs = ownership.isYielding() ? POLL_MS : CHECK_MS;
     if (clock.monotonicMs() - ownership.checkedMs() >= intervalMs) ownership.check();
-    if (this.#state.stop === null) this.#storeCheck.poll();
+    if (this.#state.stop === null && !ownership.isWaiting()) this.#storeCheck.poll();
     if (!isSuspended(this.#options)) this.#maintenance.poll();
     this.#checkStandby();
   }

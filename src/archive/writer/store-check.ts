@@ -11,18 +11,18 @@ type StoreCheckOptions = Pick<ArchiverOptions, "archive" | "clock" | "logger">;
 
 export class StoreCheck {
   readonly #options: StoreCheckOptions;
-  /** Infinity while a test is running. */
-  #dueMs: number;
+  /** Null before the first poll, and Infinity while a test is running. */
+  #dueMs: number | null = null;
   #knownDefect: string | null = null;
   #logged: string | null = null;
 
   constructor(options: StoreCheckOptions) {
     this.#options = options;
-    this.#dueMs = options.clock.monotonicMs() + FIRST_MS;
   }
 
   poll(): void {
     const { archive, clock } = this.#options;
+    this.#dueMs ??= clock.monotonicMs() + FIRST_MS;
     const knownDefect = archive.store.knownDefect?.() ?? null;
     const hasChanged = knownDefect !== this.#knownDefect && Number.isFinite(this.#dueMs);
     if (!hasChanged && clock.monotonicMs() < this.#dueMs) return;
