@@ -116,6 +116,8 @@ export class Archiver {
 
   start(): void {
     this.#marks.start();
+    // After a takeover, this runs beside the first write instead of after it, which saves a cold start one request.
+    if (isWriter(this.#options)) this.#ownership.check();
     this.#running = this.#run();
   }
 

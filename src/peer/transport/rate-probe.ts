@@ -1,6 +1,6 @@
 /**
  * Measures how fast data reaches another member, and then how fast it comes back. The probe has its own connection,
- * because a large packet that the path drops blocks its connection for good, and with TLS no new one could be opened.
+ * because a large packet that the path drops blocks its connection forever, and with TLS no new one could be opened.
  */
 import { ResponsiveClock } from "../../io/index.ts";
 import { ChannelRace, type ChannelTarget } from "../connection/channel-race.ts";
