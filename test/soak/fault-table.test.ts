@@ -37,23 +37,38 @@ const BOUNDS = {
   "hung-disk/follower": pausesUpTo(SECONDS_MAX),
 };
 
+/** In these cells a member makes the client repeat its writes, none of which may be applied twice. */
+const BURST_CELLS = ["isolated/follower", "cannot-be-dialed/follower", "hung-disk/follower"];
+const BURST_BOUNDS = { burstPutPauseSeconds: SECONDS_MAX, hugePutPauseSeconds: SECONDS_MAX };
+
 const canRun = hasLongTests && !lacks("linux", "root", "go-with-etcd", "ip", "strace");
 let building;
 
-for (const [cell, bounds] of Object.entries(BOUNDS)) {
-  test.concurrent.skipIf(!canRun)(`etcd's Go client gets over ${cell}`, async () => {
-    building ??= buildJudge();
-    const result = await judgeCell({
-      cell,
-      kind: "cairn",
-      command: serverCommand("cairn"),
-      judge: await building,
-      holdSeconds: HOLD_SECONDS,
-    });
-    // A figure that is missing fails too.
-    const exceeded = Object.entries({ ...ALWAYS, ...bounds })
-      .filter(([name, max]) => !(result.figures[name] <= max))
-      .map(([name, max]) => `${name} ${result.figures[name]} > ${max}`);
-    expect(exceeded, JSON.stringify(result, null, 2)).toEqual([]);
+async function expectWithin(bounds, plan) {
+  building ??= buildJudge();
+  const result = await judgeCell({
+    ...plan,
+    kind: "cairn",
+    command: serverCommand("cairn"),
+    judge: await building,
+    holdSeconds: HOLD_SECONDS,
   });
+  // A figure that is missing fails too.
+  const exceeded = Object.entries({ ...ALWAYS, ...bounds })
+    .filter(([name, max]) => !(result.figures[name] <= max))
+    .map(([name, max]) => `${name} ${result.figures[name]} > ${max}`);
+  expect(exceeded, JSON.stringify(result, null, 2)).toEqual([]);
 }
+
+for (const [cell, bounds] of Object.entries(BOUNDS)) {
+  test.concurrent.skipIf(!canRun)(`etcd's Go client gets over ${cell}`, () =>
+    expectWithin(bounds, { cell }),
+  );
+}
+
+// These run after the others, whose bounds leave no room for more load on the machine.
+test.skipIf(!canRun)("no concurrent or large put is applied twice", async () => {
+  await Promise.all(
+    BURST_CELLS.map((cell) => expectWithin(BURST_BOUNDS, { cell, hasBursts: true })),
+  );
+});

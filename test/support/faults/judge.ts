@@ -45,8 +45,9 @@ export async function startJudge(
   program: string,
   endpoints: readonly string[],
   isQuiet = false,
+  hasBursts = false,
 ): Promise<() => Promise<Report>> {
-  const child = Bun.spawn([program, `-quiet=${isQuiet}`, ...endpoints], {
+  const child = Bun.spawn([program, `-quiet=${isQuiet}`, `-bursts=${hasBursts}`, ...endpoints], {
     stdin: "pipe",
   });
   const reader = child.stdout.getReader();

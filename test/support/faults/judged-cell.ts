@@ -18,6 +18,8 @@ export interface CellPlan {
   /** Path of the judge's executable. */
   readonly judge: string;
   readonly holdSeconds: number;
+  /** Adds concurrent puts through one client, some of them very large, to the load. */
+  readonly hasBursts?: boolean;
   /** A directory to which the logs of the members are copied. */
   readonly logs?: string | undefined;
 }
@@ -88,7 +90,7 @@ async function runCell(plan: CellPlan): Promise<CellResult> {
 
   const endpoints = cluster.members.map(({ endpoint }) => endpoint);
   const { isQuiet } = FAULTS[name];
-  const finish = await startJudge(plan.judge, endpoints, isQuiet);
+  const finish = await startJudge(plan.judge, endpoints, isQuiet, plan.hasBursts);
   const startMs = performance.now();
   const seconds = () => Math.round((performance.now() - startMs) / 100) / 10;
   const cpuWaitPercent = watchCpuWait(cluster);

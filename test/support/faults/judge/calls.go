@@ -18,6 +18,10 @@ const (
 	largeBytes = 6000
 	// The pause between the writes of the quiet load, which exceeds a request timeout.
 	quietInterval = 10 * time.Second
+	burstKey      = watchedPrefix + "burst"
+	burstInterval = 2 * time.Second
+	// Many frames of HTTP/2, so that other calls begin and end while the value is being sent.
+	hugeBytes = 300_000
 )
 
 // A write is an acknowledged put of a watched key.
@@ -78,16 +82,33 @@ func (j *judge) startWrites() []activity {
 	return []activity{{"put", quietInterval, putAnywhere, client}}
 }
 
+// bursts returns activities that share one client and one schedule, so that each connection carries several at once.
+func (j *judge) bursts() (activities []activity) {
+	client := j.connect()
+	for range j.endpoints {
+		activities = append(activities, activity{"hugePut", burstInterval, j.put(burstKey, hugeBytes), client})
+		for range 10 {
+			activities = append(activities, activity{"burstPut", burstInterval, j.put(burstKey, smallBytes), client})
+		}
+	}
+	return activities
+}
+
 func (j *judge) startCalls() {
 	activities := append(j.startWrites(),
 		activity{"read", time.Second / 2, j.read, j.connect()},
 		activity{"serializableRead", time.Second, j.readSerializable, j.connect()},
 		activity{"newWatch", time.Second, openWatch, j.connect()},
 	)
+	if *hasBursts {
+		activities = append(activities, j.bursts()...)
+	}
 	j.locked(func() { j.start = time.Now() })
 	for _, each := range activities {
-		record := &callRecord{Failed: []float64{}}
-		j.kinds[each.kind] = record
+		if j.kinds[each.kind] == nil {
+			j.kinds[each.kind] = &callRecord{Failed: []float64{}}
+		}
+		record := j.kinds[each.kind]
 		j.every(each.interval, func() {
 			j.measure(each.kind, record, each.call, each.client)
 		})

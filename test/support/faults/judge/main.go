@@ -1,7 +1,7 @@
 // The judge uses a cluster as an application does, through etcd's own Go client with all endpoints, and reports what
 // went wrong for it. It knows nothing of the faults, and reads neither metrics nor logs nor a member's status.
 //
-//	judge [-quiet] ENDPOINT...
+//	judge [-quiet] [-bursts] ENDPOINT...
 //
 // It prints "ready" once it has a watch and a lease on every member. When its input ends, it prints its report as JSON.
 package main
@@ -50,6 +50,7 @@ type judge struct {
 }
 
 var isQuiet = flag.Bool("quiet", false, "write only rarely, and abandon one long lease")
+var hasBursts = flag.Bool("bursts", false, "also send bursts of concurrent puts, some very large, through one client")
 
 func main() {
 	flag.Parse()
