@@ -53,6 +53,7 @@ import {
 import type { Access } from "../access/access.ts";
 import type { Compactor } from "../maintenance/compactor.ts";
 import type { MemoryGuard } from "../memory/memory-guard.ts";
+import { isNestedRead } from "../methods/learner-rules.ts";
 import type { WriteAdmission, WriteKind } from "../quotas/write-admission.ts";
 import type { Reads } from "../replication/reads.ts";
 import { GuardedStream } from "../requests/guarded-stream.ts";
@@ -83,6 +84,8 @@ export interface KvServiceParts {
   readonly expiries: KeyExpiries;
   /** See lease/deadlines.ts. */
   readonly deadlines: { hasPassed(deadlineMs: number): boolean; expire(waiter: Waiter): void };
+  /** As in etcd, nested reads pass through the log, except on a follower of etcd, which must not propose anything. */
+  readonly followsEtcd: boolean;
   readonly txnOperationsMax: number;
   readonly requestBytesMax: number;
 }
@@ -244,6 +247,7 @@ export class MemberKv implements KvService {
     const problem = checkTxn(request, txnOperationsMax);
     if (problem !== null) call.fail(problem);
     else if (isReadOnlyTxn(request)) this.#readTxn(request, call);
+    else if (this.#parts.followsEtcd && isNestedRead(request)) this.#readTxn(request, call);
     else this.#proposeTxn(request, call);
   }
 

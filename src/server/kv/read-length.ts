@@ -13,7 +13,7 @@ export function isShortRange(store: Store, request: RangeRequest): boolean {
   return keysOfRange(store, request) < LONG_KEY_COUNT;
 }
 
-/** Judges a read-only transaction by its compares and both of its branches. */
+/** Judges a read-only transaction by its compares and both of its branches. A nested one counts as long. */
 export function isShortTxn(store: Store, { compare, success, failure }: TxnRequest): boolean {
   let count = 0;
   for (const { key, range_end } of compare) {
@@ -21,7 +21,7 @@ export function isShortTxn(store: Store, { compare, success, failure }: TxnReque
     if (count >= LONG_KEY_COUNT) return false;
   }
   for (const { request_range } of success.concat(failure)) {
-    count += keysOfRange(store, request_range!);
+    count += request_range === undefined ? LONG_KEY_COUNT : keysOfRange(store, request_range);
     if (count >= LONG_KEY_COUNT) return false;
   }
   return true;

@@ -36,7 +36,13 @@ import { ETCD_VERSION } from "../../base/version.ts";
 import { BackendHash } from "../../database/index.ts";
 import { type KeyValueHash, KeyValueHashTask, type Store } from "../../mvcc/index.ts";
 import { type Alarms, hexId, type Membership } from "../../state/cluster/index.ts";
-import { CommandKind, errorOfRevision, type StateMachine } from "../../state/machine/index.ts";
+import {
+  applyAlarm,
+  CommandKind,
+  errorOfRevision,
+  type StateMachine,
+} from "../../state/machine/index.ts";
+import type { Access } from "../access/access.ts";
 import { type LongRead, LongReads } from "../background/long-reads.ts";
 import type { NodeView } from "../replication/node-view.ts";
 import type { HeaderFactory } from "../requests/header-factory.ts";
@@ -53,6 +59,9 @@ export interface MaintenanceParts extends SnapshotStreamParts, DowngradeParts {
   readonly alarms: Alarms;
   readonly membership: Membership;
   readonly proposer: Proposer;
+  /** A follower of etcd must not propose anything, so it lists the alarms like a linearizable read. */
+  readonly followsEtcd: boolean;
+  readonly access: Access;
   readonly headers: HeaderFactory;
   readonly limits: { readonly quotaBytes: number };
   readonly divergence?: { statusError(): string | null };
@@ -103,7 +112,14 @@ export class MemberMaintenance implements MaintenanceService {
       },
       fail: (error: EtcdError) => call.fail(error),
     };
-    this.#parts.proposer.propose(CommandKind.alarm, encodeAlarmRequest, request, call, waiter);
+    const { followsEtcd, proposer, reads, access, alarms } = this.#parts;
+    if (followsEtcd && request.action === Action.GET) {
+      reads.wait((failure) => {
+        const error = failure ?? (access.isOn() ? access.refuse(call.context, "login") : null);
+        if (error === null) waiter.succeed(applyAlarm(alarms, request));
+        else call.fail(error);
+      });
+    } else proposer.propose(CommandKind.alarm, encodeAlarmRequest, request, call, waiter);
   }
 
   status(_request: StatusRequest, call: UnaryCall<StatusResponseInit>): void {

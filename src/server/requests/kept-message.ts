@@ -34,8 +34,10 @@ export function keepReadOnlyTxn({ compare, success, failure }: TxnRequest): void
     keepRange(item);
     if (item.value !== undefined) item.value = copyBytes(item.value);
   }
-  for (const { request_range } of success) keepRange(request_range!);
-  for (const { request_range } of failure) keepRange(request_range!);
+  for (const { request_range, request_txn } of success.concat(failure)) {
+    if (request_range === undefined) keepReadOnlyTxn(request_txn!);
+    else keepRange(request_range);
+  }
 }
 
 /** Returns the approximate memory of a copy of the request. Small fields count as little. */

@@ -45,6 +45,8 @@ export function buildAdminServices(
   });
   parts.add(settings);
   const maintenance = new MemberMaintenance({
+    followsEtcd: options.followsEtcd === true,
+    access,
     disks,
     divergence: core.divergence,
     corruption: core.corruption,

@@ -60,6 +60,7 @@ export function buildDataServices(
     leases: lessor,
     expiries,
     deadlines: core.deadlines,
+    followsEtcd: options.followsEtcd === true,
     get txnOperationsMax() {
       return limits.txnOperationsMax;
     },

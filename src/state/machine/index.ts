@@ -1,3 +1,4 @@
+export { applyAlarm } from "./alarm-command.ts";
 export { storedTermMarks } from "./chain-rows.ts";
 export {
   COMMAND_NAMES,

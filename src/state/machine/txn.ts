@@ -142,7 +142,7 @@ export function* runPath(writer: KvWriter, path: TxnPath): Steps<TxnResponseInit
 }
 
 /**
- * Runs a transaction that has only ranges, at the revision that is the latest in its first step.
+ * Runs a transaction that only reads, at the revision that is the latest in its first step.
  * The history must stay pinned from then on.
  */
 export function* runReadOnly(
@@ -152,12 +152,36 @@ export function* runReadOnly(
   const view = store.view();
   const compactRevision = store.compactRevision();
   const { revision } = view;
-  const { succeeded, operations } = yield* choosePath(view, request);
-  const responses: ResponseOpInit[] = [];
   const reads: PendingRead[] = [];
+  const outline = yield* outlineReads(
+    view,
+    compactRevision,
+    yield* choosePath(view, request),
+    reads,
+  );
+  if (outline instanceof EtcdError) return outline;
+  outline.header = { revision };
+  return new PendingResponse(outline, reads);
+}
+
+/** Returns the response without its records, and adds the reads that will supply them to `reads`. */
+function* outlineReads(
+  view: StoreView,
+  compactRevision: number,
+  { succeeded, operations, nested }: TxnPath,
+  reads: PendingRead[],
+): Steps<TxnResponseInit | EtcdError> {
+  const { revision } = view;
+  const responses: ResponseOpInit[] = [];
+  let next = 0;
   for (const { request_range: range } of operations) {
-    assert(range !== undefined, "a read-only transaction has only ranges");
     if (mustPause()) yield;
+    if (range === undefined) {
+      const inner = yield* outlineReads(view, compactRevision, nested[next++]!, reads);
+      if (inner instanceof EtcdError) return inner;
+      responses.push({ response_txn: inner });
+      continue;
+    }
     const error = checkRange(view, compactRevision, range);
     if (error !== null) return error;
     const response: RangeResponseInit = { header: { revision } };
@@ -165,5 +189,5 @@ export function* runReadOnly(
     const at = range.revision > 0 ? range.revision : revision;
     reads.push(pendingRead({ field: "kvs", response }, range, at));
   }
-  return new PendingResponse({ header: { revision }, succeeded, responses }, reads);
+  return { header: {}, succeeded, responses };
 }
