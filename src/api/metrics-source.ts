@@ -29,8 +29,8 @@ export interface MemberSample {
   readonly isBehind: boolean;
   /** Whether its clients' writes have made no progress for a request timeout. */
   readonly failsWrites: boolean;
-  /** Whether it starts and catches up, or cannot keep up with the quorum. */
-  readonly isLagging: boolean;
+  /** Whether it trails the quorum or fails writes. The alerts and `doctor` both use this verdict. */
+  readonly isImpaired: boolean;
   readonly voterCount: number;
   /** Average delay of the latest Raft ticks; undefined for a lone member. */
   readonly tickDelayMs: number | undefined;

@@ -78,7 +78,7 @@ const MEMBER_ROWS: readonly Row<MemberSample>[] = [
     "cairn_member_impaired",
     "gauge",
     "Whether this member catches up with the quorum, or its clients' writes have timed out for a request timeout.",
-    (s) => Number(s.isLagging || s.failsWrites),
+    (s) => Number(s.isImpaired),
   ],
   [
     "cairn_disk_stalls_total",

@@ -1024,6 +1024,7 @@ test.each([
 
 test.each([
   ["among working members", [{}, {}, { isDiskFull: true }], ["risk"]],
+  ["of an impaired member", [{}, {}, { isDiskFull: true, isImpaired: true }], ["fault"]],
   ["of a member that is behind", [{}, {}, { isDiskFull: true, isBehind: true }], ["fault"]],
   ["of a quorum", [{}, { isDiskFull: true }, { isDiskFull: true }], ["fault", "fault"]],
 ])("the severity of a full disk %s", (_, reports, severities) => {

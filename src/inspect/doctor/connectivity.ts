@@ -66,9 +66,9 @@ export function hasJustStarted({ report }: MemberFacts): boolean {
   return report.uptimeSeconds * 1000 < STARTING_ELECTIONS * electionMsOf(report);
 }
 
-/** Returns whether a member fails writes, although enough members run. */
+/** Returns whether a member calls itself impaired or cannot use a leader, although enough members run. */
 export function isImpaired({ report }: MemberFacts, facts: ClusterFacts): boolean {
   if (report === null || runningVoterCount(facts) < quorumSize(facts)) return false;
-  const { leader, isCutOff, isBehind, failsWrites } = report;
-  return leader === 0n || isCutOff === true || isBehind === true || failsWrites === true;
+  const { leader, isCutOff, failsWrites, isImpaired: verdict = report.isBehind } = report;
+  return verdict === true || leader === 0n || isCutOff === true || failsWrites === true;
 }

@@ -82,6 +82,8 @@ export const ownReport = z.object({
   isUpToDate: boolean,
   /** Whether it rejects linearizable requests, because it cannot keep up with the others. */
   isBehind: boolean,
+  /** The member's own verdict, as in cairn_member_impaired. The reports of release 0.8.0 lack it. */
+  isImpaired: boolean,
   /** Whether requests that pass through the log time out on this member. */
   failsWrites: boolean,
   /** Whether it serves no keys because of --await-restore. */

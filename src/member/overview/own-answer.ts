@@ -99,6 +99,7 @@ export function ownAnswer(
       isCutOff: isUpToDate === false || isCutOff({ member, transport }),
       isUpToDate,
       isBehind: sample.isBehind,
+      isImpaired: sample.isImpaired,
       failsWrites: sample.failsWrites,
       awaitsRestore: member.condition().awaitsRestore,
       uptimeSeconds,

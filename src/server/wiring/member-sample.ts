@@ -12,6 +12,7 @@ export function sampleOf(options: MemberOptions, parts: BuiltParts): MemberSampl
   const diskFreeBytes = parts.freeSpace.leastBytes();
   const watch = parts.services.watch.statistics();
   const { isStalled, isLagging } = parts.serving.condition();
+  const failsWrites = parts.progress.meter.report().stalledMs >= requestTimeoutMs(options);
   return {
     memberId: storage.memberId,
     serverVersion: ETCD_VERSION,
@@ -29,8 +30,8 @@ export function sampleOf(options: MemberOptions, parts: BuiltParts): MemberSampl
     slowApplyTotal: parts.applyObserver.slowCount,
     heartbeatSendFailuresTotal: parts.loop.lateHeartbeats,
     isBehind: isStalled,
-    failsWrites: parts.progress.meter.report().stalledMs >= requestTimeoutMs(options),
-    isLagging,
+    failsWrites,
+    isImpaired: isLagging || failsWrites,
     voterCount: parts.node.raft.configuration.voters.length,
     tickDelayMs: parts.loop.tickDelayMs(),
     snapshotAppliesInProgress: parts.loop.installing,

@@ -30,6 +30,7 @@ export function reportOf(
     isCutOff: own?.isCutOff,
     isUpToDate: UNKNOWN,
     isBehind: UNKNOWN,
+    isImpaired: flag("cairn_member_impaired"),
     failsWrites: UNKNOWN,
     awaitsRestore: own?.awaitsRestore,
     uptimeSeconds: UNKNOWN,
