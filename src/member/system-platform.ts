@@ -13,7 +13,9 @@ import { startFields } from "./monitoring/start-fields.ts";
 import { membersOfCairn } from "./network/cairn-peers.ts";
 import { makeEdges, makeListeners } from "./network/listeners.ts";
 import type { FindPeers } from "./network/peer-side.ts";
+import { type ProcessParts, portsOf } from "./network/ports.ts";
 import { expiriesOf, prepareTls } from "./network/prepare-tls.ts";
+import { standInListeners, surveyListeners } from "./network/stand-in-listeners.ts";
 import { memberOptions } from "./options-of-config.ts";
 import type { Environment, Platform, StartRequest } from "./platform.ts";
 import { probeQuorum } from "./recovery/manual-peers.ts";
@@ -60,10 +62,7 @@ export async function startMember(
       if (request.previous === "cut-over") currentPeers = membersOfCairn;
       return createEnvironment(request, host, currentPeers);
     },
-    createStandInListeners: async (request) => {
-      const { standInListeners } = await import("./network/stand-in-listeners.ts");
-      return standInListeners(request, host, clientConnectionsMax());
-    },
+    createStandInListeners: async (request) => standInListeners(request, processPartsOf(host)),
   };
   return new Promise((resolve, reject) => {
     let onError: (error: Error) => void = reject;
@@ -83,8 +82,8 @@ async function createEnvironment(
   host: MemberHost,
   findPeers: FindPeers,
 ): Promise<Environment> {
-  const { log, sockets = [] } = host;
-  const connectionsMax = clientConnectionsMax();
+  const parts = processPartsOf(host);
+  const { log, sockets } = parts;
   const disk = new BunDisk({ observer: host.directory });
   await checkStart(given, disk, log, sockets);
   const prepared = prepareTls(given, new BunClock(), log);
@@ -92,10 +91,7 @@ async function createEnvironment(
     throw new ListenerProblem("listener failed", { error: prepared.failure });
   }
   const { config, certificates } = prepared;
-  const managing = config["self-managed"]
-    ? await import("./self-managed/survey-listeners.ts")
-    : null;
-  const surveys = managing && new managing.SurveyListeners(prepared, log);
+  const managing = config["self-managed"] ? await import("./self-managed/survey-sockets.ts") : null;
   const peers = await findPeers(config, certificates.peer, log);
   const { transport } = peers;
   const hooks = { transport, onDiskFailure: host.fail, onRemoved, lockObserver: host.directory };
@@ -109,7 +105,13 @@ async function createEnvironment(
     config,
     options: { ...options, expiries: () => expiriesOf(certificates) },
     peers,
-    surveys,
+    surveys: managing && {
+      finder: managing.socketFinder(config),
+      createListeners: (entrance) => {
+        const upgrade = managing.surveyHandler(config, clock, (each) => entrance.respond(each));
+        return surveyListeners(portsOf(prepared, parts), entrance, upgrade);
+      },
+    },
     createListeners: ({ edge }, { respondToSurvey }) => {
       // Only now is it certain that the files are no longer in etcd's format.
       if (!config["in-memory"]) lockOutEtcd(disk, edge.state.storage.snapshotDirectory, log);
@@ -123,9 +125,10 @@ async function createEnvironment(
         clock,
         tracing,
       });
-      const peerSide = surveys?.withSurveys(peers, respondToSurvey) ?? peers;
-      const ownParts = { clock, log, connectionsMax, sockets };
-      return { listeners: makeListeners(config, edge, peerSide, edges, ownParts), tracing };
+      const peer = { ...peers.listen(edge, edges.client) };
+      if (managing)
+        peer.upgrade = managing.surveyHandler(config, clock, respondToSurvey, peer.upgrade);
+      return { listeners: makeListeners(config, edge, peer, edges, { ...parts, clock }), tracing };
     },
     openArchive: async (expectedMountPoint) => {
       const { openArchiveAt } = await import("./archive/open-archive.ts");
@@ -136,6 +139,10 @@ async function createEnvironment(
     listMembers: () => fetchMemberList(config, log),
     hasQuorum: (peerUrl) => probeQuorum(config, peerUrl),
   };
+}
+
+function processPartsOf({ log, sockets = [] }: MemberHost): ProcessParts {
+  return { clock: new BunClock(), log, sockets, connectionsMax: clientConnectionsMax() };
 }
 
 /** Returns the number of connections that the process has file descriptors for. */

@@ -50,13 +50,11 @@ export interface ListenerOptions extends BindOptions {
   /** http://host:port, https://host:port, unix://path, unixs://path. */
   readonly url: string;
   /** Required for https and unixs. */
-  readonly tls?: CertificateReload;
+  readonly tls?: CertificateReload | undefined;
   /** Interval at which the certificates of open connections are checked; 0 for never. */
   readonly certificateCheckMs?: number;
   /** Accepts connections without TLS on a port of https or unixs, too. They have no identity. */
   readonly alsoPlain?: boolean;
-  /** Turns HTTP/2 away, so that gRPC clients treat the port as closed. */
-  readonly isHttp1Only?: boolean;
   /** Without it, gRPC is not served. */
   readonly grpc?: GrpcServer;
   /** Without it, only gRPC is served. */
@@ -308,7 +306,6 @@ export class Listener implements SessionServices {
 
   /** Returns the protocols in the order of preference. Probes such as the kubelet's offer both, and gRPC only h2. */
   #protocols(): readonly string[] {
-    if (this.#options.isHttp1Only === true) return ["http/1.1"];
     return this.#isRefusing ? ["http/1.1", "h2"] : ["h2", "http/1.1"];
   }
 
@@ -471,7 +468,7 @@ export class Listener implements SessionServices {
   }
 
   #startHttp2(socket: Socket, info: ConnectionInfo, seen: Buffer | null): void {
-    if (this.#isRefusing || this.#options.isHttp1Only === true) {
+    if (this.#isRefusing) {
       socket.destroy();
       return;
     }

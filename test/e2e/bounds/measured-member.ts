@@ -115,7 +115,7 @@ export class MeasuredMember {
     });
     const host = { clock, log, connectionsMax: 1, sockets: [] };
     // The listener is never started, so it opens no port.
-    this.listener = makeListeners(config, edge, { listen: () => ({}) }, edges, host).client[0];
+    this.listener = makeListeners(config, edge, {}, edges, host).client[0];
     this.connection = new Connection(this.listener);
   }
 
