@@ -136,7 +136,7 @@ export class Supervisor {
       };
     }
     await waited;
-    return this.#conclude("no-space", pass);
+    return this.#isStopRequested() ? "stop" : "no-space";
   }
 
   /** Ends a member as a crash would, because the content of its files is unknown after a failed write or sync. */
@@ -238,17 +238,7 @@ export class Supervisor {
     if (ending.kind === "repair" && !this.#isStopRequested()) {
       this.#repairs = await repair!.install(ending.fetched, ending.cause);
     }
-    return this.#conclude(ending.kind, pass);
-  }
-
-  /** Returns `ending`, or "stop" if no other member can follow in this process. */
-  #conclude(ending: Ending["kind"], { running }: Pass): Ending["kind"] {
-    const host = this.#host;
-    if (this.#isStopRequested()) return "stop";
-    // The host's sockets are closed now, and only a new process gets them again. It would not know of a recovery.
-    if (running === null || !hasSockets(host) || this.#isForced) return ending;
-    host.stopped();
-    return "stop";
+    return this.#isStopRequested() ? "stop" : ending.kind;
   }
 
   /** Opens the member and serves clients until it must end. A member that cannot be opened may end at once. */
@@ -260,7 +250,6 @@ export class Supervisor {
       if (opening.kind !== "open") return opening;
       if (opening.archived !== null) archive!.finishTakeover(opening.archived);
       if (this.#isStopRequested()) return { kind: "stop" };
-      const canRestart = repair !== null && !hasSockets(host);
       // A member that finds corruption while it opens its files closes them again.
       this.#locks.hold();
       const memberOptions: MemberOptions = {
@@ -268,7 +257,7 @@ export class Supervisor {
         ...opening.options,
         takeEarlier: this.#takeEarlier ?? opening.options.takeEarlier,
         onCorruption: repair?.onCorruption,
-        onSnapshotTooLarge: canRestart ? () => running.end({ kind: "load-snapshot" }) : undefined,
+        onSnapshotTooLarge: repair ? () => running.end({ kind: "load-snapshot" }) : undefined,
         repairCount: this.#repairs.count + this.#metaRepairs,
         ...start.peers.settings,
       };
@@ -323,7 +312,8 @@ export class Supervisor {
     // Without peers or an archive, a member that is ready keeps serving the data that is intact.
     if (!isReady && !repair!.hasSource(running)) throw event;
     const opening = start.options.clock.setTimer(EARLY_OPENING_MS, () => {
-      if (!hasSockets(start.host)) running.serveEarly("repair");
+      // A connection that has started this process waits for the repair, instead of getting an error.
+      if (!start.host.sockets?.length) running.serveEarly("repair");
     });
     const repaired = Promise.race([ended, repair!.fetchForRunning(running, event)]);
     return (await repaired.finally(() => opening.cancel())) ?? ended;
@@ -370,9 +360,4 @@ async function recover(
 
 function forcesNewCluster(ending: Ending["kind"]): boolean {
   return ending === "recover" || ending === "cut-over";
-}
-
-/** Returns whether the client sockets come from outside, so that they cannot be opened again once they are closed. */
-function hasSockets({ sockets = [] }: MemberHost): boolean {
-  return sockets.length > 0;
 }

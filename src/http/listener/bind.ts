@@ -7,8 +7,8 @@ import type { ListenAddress } from "./address.ts";
 const BACKLOG = 1024;
 
 export interface BindOptions {
-  /** Socket that a supervisor has opened, on which it already listens. */
-  readonly descriptor?: number | undefined;
+  /** Returns a new descriptor, which the listener will close, of a socket on which a supervisor already listens. */
+  readonly descriptor?: (() => number) | undefined;
   /**
    * Allows other processes to listen on the same port. The system distributes connections among
    * them.
@@ -22,7 +22,7 @@ export function bind(
   { descriptor, reusePort = false }: BindOptions,
   ready: () => void,
 ): void {
-  if (descriptor !== undefined) server.listen({ fd: descriptor }, ready);
+  if (descriptor !== undefined) server.listen({ fd: descriptor() }, ready);
   else if (address.kind === "unix") {
     removeStaleSocket(address.path);
     server.listen({ path: address.path, backlog: BACKLOG }, ready);

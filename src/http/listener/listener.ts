@@ -234,7 +234,8 @@ export class Listener implements SessionServices {
     while (this.#sockets.size > 0 && this.clock.monotonicMs() < closedMs) {
       await pause(this.clock, 1);
     }
-    if (this.#address.kind === "unix") removeStaleSocket(this.#address.path);
+    if (this.#address.kind === "unix" && this.#options.descriptor === undefined)
+      removeStaleSocket(this.#address.path);
   }
 
   /** Sends gRPC clients to other members, until it is called with false. Probes over HTTP/1 are still served. */

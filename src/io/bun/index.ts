@@ -10,6 +10,7 @@ export { KeyList, keySourceOf } from "./key-list.ts";
 export { libc } from "./libc.ts";
 export { mountIdentityOf } from "./mount-identity.ts";
 export { platformFiles } from "./platform/own-platform.ts";
+export { posixCalls } from "./platform/posix-calls.ts";
 export { openFilesMax, processSample, RUNTIME } from "./process-sample.ts";
 export { SIGNING_METHODS } from "./signing-keys.ts";
 export { findMountPoint } from "./stores/bounded-directory.ts";

@@ -1,5 +1,6 @@
 /** Creates the listeners for the configured URLs, with the same settings for a member and for its stand-in. */
 import { Listener, type ListenerOptions } from "../../http/index.ts";
+import { posixCalls } from "../../io/bun/index.ts";
 import type { RootLogger } from "../../io/bun/log/index.ts";
 import { Background, type Clock } from "../../io/index.ts";
 import { parsePeerUrl } from "../../peer/index.ts";
@@ -47,6 +48,8 @@ export function portsOf(
     tls: certificates.client,
     certificateCheckMs: config["certificate-check-interval"],
   };
+  // The process keeps the original, so connections wait in the socket between one member and the next.
+  const copies = sockets.map((socket) => (): number => posixCalls().dup(socket));
   const open = (url: string, options: Options): Listener =>
     new Listener({ ...common, ...shared, ...options, url });
   return {
@@ -65,7 +68,7 @@ export function portsOf(
       config["listen-metrics-urls"].map((url) => open(url, handlers)),
     client: (handlers: Options, httpHandlers: Options = handlers): Listener[] => [
       ...sharedPorts(config["listen-client-urls"]).map(({ url, alsoPlain }, position) =>
-        open(url, { ...handlers, alsoPlain, descriptor: sockets[position] }),
+        open(url, { ...handlers, alsoPlain, descriptor: copies[position] }),
       ),
       ...sharedPorts(config["listen-client-http-urls"]).map(({ url, alsoPlain }) =>
         open(url, { ...httpHandlers, alsoPlain }),

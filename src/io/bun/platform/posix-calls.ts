@@ -1,4 +1,4 @@
-/** Calls the functions of the C library that locks and syncs need on Linux and macOS. */
+/** Calls the functions of the C library that locks, syncs and handed sockets need on Linux and macOS. */
 import { dlopen, toArrayBuffer } from "bun:ffi";
 import { constants } from "node:os";
 import { systemError } from "./platform-files.ts";
@@ -8,6 +8,8 @@ export interface PosixCalls {
   flock(descriptor: number, operation: number): NodeJS.ErrnoException | null;
   /** Runs a command that takes no argument. */
   fcntl(descriptor: number, command: number): NodeJS.ErrnoException | null;
+  /** Unlike the others, this returns the new descriptor, and throws its error. */
+  dup(descriptor: number): number;
 }
 
 /** The name of glibc. musl resolves this name to itself, too. */
@@ -18,6 +20,7 @@ const SYMBOLS = {
   flock: { args: ["i32", "i32"], returns: "i32" },
   // Apple's processors pass variadic arguments differently, so only the fixed ones are declared.
   fcntl: { args: ["i32", "i32"], returns: "i32" },
+  dup: { args: ["i32"], returns: "i32" },
   strerror: { args: ["i32"], returns: "cstring" },
 } as const;
 const ERRNO_ADDRESS = { args: [], returns: "ptr" } as const;
@@ -37,7 +40,7 @@ export function posixCalls(): PosixCalls {
 }
 
 function load(library: string, errnoFunction: string): PosixCalls {
-  const { flock, fcntl, strerror } = dlopen(library, SYMBOLS).symbols;
+  const { flock, fcntl, dup, strerror } = dlopen(library, SYMBOLS).symbols;
   const errnoAddress = dlopen(library, { [errnoFunction]: ERRNO_ADDRESS }).symbols[errnoFunction]!;
   // This is a view of the thread's errno, so that reading it takes no call that could change it.
   const errno = new Int32Array(toArrayBuffer(errnoAddress()!, 0, Int32Array.BYTES_PER_ELEMENT));
@@ -50,5 +53,10 @@ function load(library: string, errnoFunction: string): PosixCalls {
   return {
     flock: (descriptor, operation) => errorOf(flock(descriptor, operation)),
     fcntl: (descriptor, command) => errorOf(fcntl(descriptor, command)),
+    dup: (descriptor) => {
+      const copy = dup(descriptor);
+      if (copy === -1) throw errorOf(copy);
+      return copy;
+    },
   };
 }
