@@ -64,6 +64,38 @@ describeLongWithReference("cairn follow", () => {
   }
 
   describe.skipIf(!cairnExists())("a learner of etcd", () => {
+    test.concurrent("responds like etcd to the reads that etcd passes through its log", async () => {
+      const [TXN, ALARM] = [method("KV", "Txn"), method("Maintenance", "Alarm")];
+      const { cluster, follower } = await follow(1, async (etcd) => {
+        await etcd.ask(method("KV", "Put"), { key: "small", value: "v" });
+        await etcd.ask(method("KV", "Put"), { key: "large", value: "v".repeat(300_000) });
+      });
+      const expectEqual = async (called, request, part) => {
+        const results = [];
+        for (const { client } of [follower, cluster.members[0]]) {
+          const { ok, error } = await client.unary(called, request);
+          results.push(error?.details ?? { ...ok, header: ok.header.revision });
+        }
+        expect(results[0]).toEqual(results[1]);
+        expect(JSON.stringify(results[0])).toContain(part);
+      };
+      const nested = (request_range) => {
+        const compare = [{ key: "small", target: "VALUE", value: "other" }];
+        const inner = { compare, failure: [{ request_txn: { success: [{ request_range }] } }] };
+        return {
+          success: [
+            { request_txn: {} },
+            { request_range: { key: "none" } },
+            { request_txn: inner },
+          ],
+        };
+      };
+      for (const key of ["small", "large"]) await expectEqual(TXN, nested({ key }), key);
+      await expectEqual(TXN, nested({ key: "small", revision: 99 }), "future revision");
+      await cluster.ask(ALARM, { action: "ACTIVATE", memberID: 7, alarm: "NOSPACE" });
+      await expectEqual(ALARM, {}, "NOSPACE");
+    });
+
     test.concurrent(
       `has the whole log of a young cluster, and goes on after its own end (CAIRN_SEED=${testSeed})`,
       async () => {
