@@ -2,7 +2,7 @@
  * Programs that are one executable. `bun build --compile` embeds the member's script, and the program runs a member by
  * starting itself with that script as a preload (`src/cli/application-member.ts`). Others need the package beside them.
  */
-import { existsSync, lstatSync, realpathSync, statSync } from "node:fs";
+import { existsSync, lstatSync, readdirSync, realpathSync, statSync } from "node:fs";
 import { dirname, join, relative, sep } from "node:path";
 import {
   EMBEDDED_PATH,
@@ -19,6 +19,8 @@ const BUN_VERSION_MIN = "1.3.14";
 const BUN_VERSION_WITH_HTTP = "1.4.0";
 /** This is global, because each entry of the package has its own copy of this module. */
 const HAS_WARNED = Symbol.for("cairn-kv.warned-of-bun");
+/** BUN_OPTIONS is split at spaces, so a path that has any is not used. */
+const COMPILED_SCRIPT = /^\S*cairn-kv\/lib\/bun\/cairn\.js$/;
 
 const runtime = globalThis as {
   readonly Bun?: { readonly main: string };
@@ -30,10 +32,24 @@ const runtime = globalThis as {
 export function embeddedScript(): string | null {
   if (!EMBEDDED_PATH.test(runtime.Bun?.main ?? "")) return null;
   try {
-    return runtime[Symbol.for(MEMBER_SCRIPT_KEY)]?.() ?? null;
+    const text = runtime[Symbol.for(MEMBER_SCRIPT_KEY)]?.() ?? null;
+    return text && (compiledScript() ?? text);
   } catch {
     // The program was bundled before it was compiled.
     return null;
+  }
+}
+
+/** Returns the script's path if the build had it as a second entry point, which is the only way to give it bytecode. */
+function compiledScript(): string | undefined {
+  const root = dirname(runtime.Bun!.main);
+  try {
+    const name = readdirSync(root, { recursive: true, encoding: "utf8" })
+      .map((each) => each.replaceAll("\\", "/"))
+      .find((each) => COMPILED_SCRIPT.test(each));
+    return name && `${root}/${name}`;
+  } catch {
+    return undefined; // This version of Bun cannot list its embedded files.
   }
 }
 

@@ -18,7 +18,10 @@ import { join } from "node:path";
 import { writeMemberScript } from "../../../build/client/bun-entries.ts";
 import { cairnCommand } from "../../support/cairn-command.ts";
 import { describeLong } from "../../support/long-test.ts";
+import { until } from "../../support/until.ts";
 import { createProject, membersOf } from "../../support/user-project.ts";
+
+const SCRIPT = "node_modules/cairn-kv/lib/bun/cairn.js";
 
 let project;
 let machine;
@@ -47,8 +50,15 @@ describeLong("a compiled application", () => {
     for (const directory of [project, machine]) rmSync(directory, { recursive: true });
   });
 
-  test("runs its members without the package, and its own code only once", async () => {
-    const source = `import { appendFileSync, rmSync } from "node:fs";
+  test.each([
+    ["text", []],
+    ["bytecode", ["--bytecode", "--format=esm", SCRIPT]],
+  ])(
+    "runs its members from %s without the package, and its own code only once",
+    async (form, flags) => {
+      for (const name of ["starts", "store"])
+        rmSync(join(machine, name), { recursive: true, force: true });
+      const source = `import { appendFileSync, rmSync } from "node:fs";
       import { open } from "cairn-kv";
       import { startMember } from "cairn-kv/member";
       appendFileSync(${JSON.stringify(join(machine, "starts"))}, "main ");
@@ -59,25 +69,32 @@ describeLong("a compiled application", () => {
       console.log("started");
       await process.stdin.toArray();
       console.log(await kv.increment("a"));`;
-    const path = join(machine, "app");
-    cpSync(build("app.ts", source, "--compile"), path);
-    writeFileSync(join(machine, ".env"), "ETCD_NAME=other\n");
-    writeFileSync(join(machine, "bunfig.toml"), 'preload = ["./preload.js"]');
-    writeFileSync(
-      join(machine, "preload.js"),
-      'require("fs").appendFileSync("starts", "preload ");',
-    );
-    const child = Bun.spawn([path], { cwd: machine, env: {}, stdin: "pipe", stderr: "pipe" });
-    const reader = child.stdout.getReader();
-    const read = async () => new TextDecoder().decode((await reader.read()).value);
-    expect(await read()).toBe("started\n");
-    // A deployment removes the file, and the member must still restart.
-    if (process.platform === "linux") rmSync(path);
-    process.kill(membersOf(join(machine, "store"))[0], "SIGKILL");
-    child.stdin.end();
-    expect([await read(), await child.exited], await child.stderr.text()).toEqual(["2\n", 0]);
-    expect(readFileSync(join(machine, "starts"), "utf8")).toBe("preload main ");
-  });
+      const path = join(machine, "app");
+      cpSync(build("app.ts", source, "--compile", ...flags), path);
+      writeFileSync(join(machine, ".env"), "ETCD_NAME=other\n");
+      writeFileSync(join(machine, "bunfig.toml"), 'preload = ["./preload.js"]');
+      writeFileSync(
+        join(machine, "preload.js"),
+        'require("fs").appendFileSync("starts", "preload ");',
+      );
+      const child = Bun.spawn([path], { cwd: machine, env: {}, stdin: "pipe", stderr: "pipe" });
+      const reader = child.stdout.getReader();
+      const read = async () => new TextDecoder().decode((await reader.read()).value);
+      expect(await read()).toBe("started\n");
+      // A deployment removes the file, and the member must still restart.
+      const [member] = membersOf(join(machine, "store"));
+      if (process.platform === "linux") {
+        rmSync(path);
+        const environment = readFileSync(`/proc/${member}/environ`, "utf8");
+        expect(environment.includes(SCRIPT)).toBe(form === "bytecode");
+      }
+      process.kill(member, "SIGKILL");
+      child.stdin.end();
+      expect([await read(), await child.exited], await child.stderr.text()).toEqual(["2\n", 0]);
+      expect(readFileSync(join(machine, "starts"), "utf8")).toBe("preload main ");
+      await until(() => membersOf(join(machine, "store")).length === 0);
+    },
+  );
 
   test("passes its preload on to its own restore, but not to a key command", () => {
     const command = `'${process.execPath}' --print 'Buffer.alloc(32, 7).toString("base64")'`;
