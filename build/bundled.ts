@@ -25,6 +25,11 @@ export function bundledPackages(): BundledPackage[] {
     const map = JSON.parse(readFileSync(join(mapDirectory, name), "utf8")) as { sources: string[] };
     return map.sources;
   });
+  return packagesOf(sources);
+}
+
+/** Returns the packages that these files belong to. */
+export function packagesOf(sources: readonly string[]): BundledPackage[] {
   const directories = new Set<string>();
   for (const source of sources) {
     const found = source.match(/^.*node_modules\/(?:@[^/]+\/)?[^/]+/);

@@ -1,11 +1,21 @@
-/** `npm run build`: dist/cairn and what belongs beside it; with --all also the executables for the other platforms. */
+/**
+ * `npm run build`: dist/cairn and what belongs beside it; with --all also the executables for the other platforms.
+ * With --aot, it builds only dist/aot.
+ */
 import { linkSync, mkdirSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { buildAot } from "./aot.ts";
 import { bundledPackages } from "./bundled.ts";
 import { compileExecutable } from "./executable.ts";
 import { writeMemberThread } from "./member-thread.ts";
 import { NOTICES, notices } from "./notices.ts";
 import { isOwn, TARGETS } from "./targets.ts";
+
+if (process.argv.includes("--aot")) {
+  await buildAot();
+  console.error("build: dist/aot/cairn is ready; it is experimental");
+  process.exit(0);
+}
 
 const dist = join(import.meta.dir, "..", "dist");
 mkdirSync(dist, { recursive: true });

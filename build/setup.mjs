@@ -59,6 +59,7 @@ function installCommand() {
 }
 
 if (!isFresh() || !(onlyMember ? ofMember : all).every(isThere)) {
+  console.error("setup: installing the dependencies, which can take a minute");
   const [command, ...args] = installCommand();
   execFileSync(command, args, {
     cwd: root,

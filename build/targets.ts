@@ -20,6 +20,9 @@ export const TARGETS: readonly Target[] = [
   { name: "bun-windows-x64", file: "cairn-windows-amd64.exe", os: "win32", cpu: "x64" },
 ];
 
+/** The only platform of the AOT executable. Bun cannot compile it on another one. */
+export const AOT_TARGET: Target = TARGETS[0]!;
+
 /** The platforms that have an npm package. Those with musl, for images such as node:alpine, have no other release files. */
 export const PACKAGE_TARGETS: readonly Target[] = [
   ...TARGETS,

@@ -78,15 +78,16 @@ jobs:
       # kubeadm appends /etcd to its image repository, so the image is published under that name, too.
       - name: Publish and sign the images
         run: |
-          archive="release/cairn-$GITHUB_REF_NAME-image.tar"
-          tar -xOf "$archive" ./index.json > index.json
-          digest=$(jq -r '.manifests[0].digest' index.json)
-          for image in "ghcr.io/${GITHUB_REPOSITORY,,}" "ghcr.io/${GITHUB_REPOSITORY,,}/etcd"; do
-            for tag in $(jq -r '.manifests[].annotations["org.opencontainers.image.ref.name"]' index.json); do
-              skopeo copy --all --preserve-digests "oci-archive:$archive:$tag" "docker://$image:$tag"
+          for archive in "release/cairn-$GITHUB_REF_NAME-image"{,-linux-amd64-aot}.tar; do
+            tar -xOf "$archive" ./index.json > index.json
+            digest=$(jq -r '.manifests[0].digest' index.json)
+            for image in "ghcr.io/${GITHUB_REPOSITORY,,}" "ghcr.io/${GITHUB_REPOSITORY,,}/etcd"; do
+              for tag in $(jq -r '.manifests[].annotations["org.opencontainers.image.ref.name"]' index.json); do
+                skopeo copy --all --preserve-digests "oci-archive:$archive:$tag" "docker://$image:$tag"
+              done
+              cosign sign --yes "$image@$digest"
+              cosign attest --yes --type cyclonedx --predicate "release/cairn-$GITHUB_REF_NAME.cdx.json" "$image@$digest"
             done
-            cosign sign --yes "$image@$digest"
-            cosign attest --yes --type cyclonedx --predicate "release/cairn-$GITHUB_REF_NAME.cdx.json" "$image@$digest"
           done
       - name: Package the chart with the published image
         run: |

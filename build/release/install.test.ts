@@ -13,6 +13,7 @@ import {
 } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { extractRelease, hasCommit } from "../../test/support/released-program.ts";
 
 const work = mkdtempSync(join(tmpdir(), "cairn-installer-"));
 afterAll(() => rmSync(work, { recursive: true, force: true }));
@@ -33,7 +34,8 @@ cpSync(join(import.meta.dir, "install.sh"), join(release, "install.sh"));
 const archive = join(release, `${name}.tar.gz`);
 Bun.spawnSync(["tar", "-czf", archive, "-C", work, name]);
 const sum = createHash("sha256").update(readFileSync(archive)).digest("hex");
-writeFileSync(join(release, "SHA256SUMS"), `${sum}  ${name}.tar.gz\n`);
+// The AOT archive sorts first, and an installer that selects it fails.
+writeFileSync(join(release, "SHA256SUMS"), `${sum}  ${name}-aot.tar.gz\n${sum}  ${name}.tar.gz\n`);
 
 function install(...args: string[]) {
   const run = Bun.spawnSync(["sh", join(release, "install.sh"), "--to", programs, ...args]);
@@ -45,6 +47,14 @@ test("the installer puts four names on the path, and does so again", () => {
   expect(install()).toEqual({ code: 0, error: "" });
   expect(readdirSync(programs).sort()).toEqual(["cairn", "etcd", "etcdctl", "etcdutl"]);
   expect(Bun.spawnSync([join(programs, "etcdctl")]).stdout.toString()).toBe("cairn-1.2.3\n");
+});
+
+test.skipIf(!hasCommit("898b424"))("the installer of 0.8.0 ignores the AOT archive", () => {
+  const [old, script] = [join(work, "0.8.0"), join(release, "old.sh")];
+  extractRelease("898b424", ["build/release/install.sh"], old);
+  cpSync(join(old, "build/release/install.sh"), script);
+  expect(String(Bun.spawnSync(["sh", script, "--to", old]).stderr)).toBe("");
+  expect(String(Bun.spawnSync([join(old, "etcd")]).stdout)).toBe("cairn-1.2.3\n");
 });
 
 test("another etcd is only replaced when that is asked for", () => {

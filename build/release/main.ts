@@ -4,6 +4,7 @@
  * a bill of materials, and the checksums of all files.
  *
  *   --local      only for the platform of this machine, with the C library that is installed on it
+ *   --aot        adds the AOT executable to --local; a complete release on Linux x64 always has it
  *   --libc DIR   takes the images' C library from the libc6 packages in DIR instead of downloading them with apt
  *
  * The same commit and C library give the same files in any folder. All timestamps are that of the commit.
@@ -25,12 +26,13 @@ import { basename, dirname, join } from "node:path";
 import { parseArgs } from "node:util";
 import { gzipSync } from "node:zlib";
 import { ETCD_VERSION } from "../../src/base/version.ts";
+import { buildAot } from "../aot.ts";
 import { bundledPackages } from "../bundled.ts";
 import { compileExecutable } from "../executable.ts";
 import { NOTICES, notices } from "../notices.ts";
 import { writeLib } from "../package/libraries.ts";
 import { archiveManifest, type Manifest, toJson } from "../package/manifests.ts";
-import { isOwn, OTHER_NAMES, TARGETS, type Target } from "../targets.ts";
+import { AOT_TARGET, isOwn, OTHER_NAMES, TARGETS, type Target } from "../targets.ts";
 import { billOfMaterials } from "./bill-of-materials.ts";
 import {
   type Architecture,
@@ -50,7 +52,7 @@ const { version } = manifest;
 const git = (...args: string[]) => execFileSync("git", args, { cwd: root, encoding: "utf8" });
 const time = Number(git("log", "-1", "--format=%ct"));
 const { values: flags } = parseArgs({
-  options: { local: { type: "boolean" }, libc: { type: "string" } },
+  options: { local: { type: "boolean" }, aot: { type: "boolean" }, libc: { type: "string" } },
 });
 
 /** A folder that holds the executable as `etcd`, its other names as links to it, and the npm package around them. */
@@ -116,16 +118,41 @@ function writeFor(target: Target, executable: string, work: string): Image | nul
   return writeImage(executable, architecture, work);
 }
 
-function writeImage(executable: string, architecture: Architecture, work: string): Image {
+/** Writes the archive and the image of the AOT executable. No installer or package selects their names. */
+async function writeAot(): Promise<void> {
+  const aot = await buildAot();
+  if (!Bun.deepEquals(aot.packages, packages)) {
+    throw new Error("the two executables have different packages, but share a bill of materials");
+  }
+  inTemporaryDirectory((work) => {
+    const folder = join(work, `cairn-v${version}-linux-amd64-aot`);
+    fillFolder(folder, aot.executable);
+    const warning =
+      "**This is the experimental AOT executable.** " +
+      "See [Choose an executable](docs/getting-started/installing.md#choose-an-executable).";
+    const readme = readFileSync(join(folder, "README.md"), "utf8");
+    writeFiles(folder, { "README.md": readme.replace("\n", `\n\n${warning}\n`) });
+    writeArchive(folder);
+    writeImage(aot.executable, "amd64", work, "-aot");
+  });
+}
+
+function writeImage(
+  executable: string,
+  architecture: Architecture,
+  work: string,
+  suffix = "",
+): Image {
   const cLibrary =
     libcPackages === null
       ? installedCLibrary(executable, architecture)
       : packagedCLibrary(libcPackages, architecture, join(work, "libc"));
   const bill = billOfMaterials(version, packages, cLibrary.origin);
   const documents = { ...legalTexts, "cairn.cdx.json": bill };
-  const image = buildImage({ executable, cLibrary, documents, version, architecture, time });
-  const outfile = join(release, `cairn-v${version}-image-linux-${architecture}.tar`);
-  writeImageArchive([image], { version, time, outfile });
+  const common = { version: version + suffix, time };
+  const image = buildImage({ executable, cLibrary, documents, architecture, ...common });
+  const outfile = join(release, `cairn-v${version}-image-linux-${architecture}${suffix}.tar`);
+  writeImageArchive([image], { ...common, outfile });
   return image;
 }
 
@@ -172,6 +199,9 @@ if (images.length > 1) {
     outfile: join(release, `cairn-v${version}-image.tar`),
   });
 }
+if (flags.aot || (!flags.local && isOwn(AOT_TARGET))) await writeAot();
+else if (!flags.local)
+  console.error("release: no AOT executable, because it is built on Linux x64");
 writeFileSync(join(release, `cairn-v${version}.cdx.json`), billOfMaterials(version, packages));
 copyFileSync(join(import.meta.dir, "install.sh"), join(release, "install.sh"));
 writeSums();

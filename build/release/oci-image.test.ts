@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { ETCD_VERSION } from "../../src/base/version.ts";
 import { lacks } from "../../test/support/requirements.ts";
-import { buildImage, writeImageArchive } from "./oci-image.ts";
+import { buildImage, imageTags, writeImageArchive } from "./oci-image.ts";
 
 const work = mkdtempSync(join(tmpdir(), "cairn-image-test-"));
 afterAll(() => rmSync(work, { recursive: true, force: true }));
@@ -38,6 +38,10 @@ function archiveOf(architectures) {
   expect(new Set(manifests.map(pathOf)).size).toBe(1);
   return { directory, read, top: read(pathOf(manifests[0])) };
 }
+
+test("the AOT image takes no tag of the default image", () => {
+  expect(imageTags("1.2.3-aot")).toEqual(["v1.2.3-aot", `${TAGS[2]}-aot`]);
+});
 
 describe.skipIf(lacks("linux"))("the image archive", () => {
   // Docker before version 25 reads manifest.json, and the other engines read index.json.

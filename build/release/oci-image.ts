@@ -57,10 +57,11 @@ export interface Image {
 
 /**
  * Returns the tags of a release. kubeadm and the operators parse the tag as etcd's version, so two tags carry that:
- * one that moves with each release of cairn, and one that never moves.
+ * one that moves with each release of cairn, and one that never moves. The AOT image has no tag that moves.
  */
 export function imageTags(version: string): string[] {
-  return [`v${version}`, `v${ETCD_VERSION}`, `v${ETCD_VERSION}-cairn.${version}`];
+  const moving = version.endsWith("-aot") ? [] : [`v${ETCD_VERSION}`];
+  return [`v${version}`, ...moving, `v${ETCD_VERSION}-cairn.${version}`];
 }
 
 export function buildImage(options: ImageOptions): Image {
@@ -140,7 +141,9 @@ function configOf(options: ImageOptions, layerDigest: string): object {
       Cmd: ["/usr/local/bin/etcd"],
       WorkingDir: "/var/lib/etcd",
       Labels: {
-        "org.opencontainers.image.title": "cairn",
+        "org.opencontainers.image.title": options.version.endsWith("-aot")
+          ? "cairn (experimental AOT)"
+          : "cairn",
         "org.opencontainers.image.version": options.version,
         "org.opencontainers.image.licenses": "Apache-2.0",
       },

@@ -73,7 +73,7 @@ export class Folder {
  *
  * The numbers are those of the binary format in the WebAssembly 2.0 specification.
  */
-function assemble(): Uint8Array<ArrayBuffer> {
+export function assemble(): Uint8Array<ArrayBuffer> {
   const [target, source, targetEnd] = [0, 1, 2];
   const get = (local: number): number[] => [0x20, local];
   const load = (offset: number): number[] => [0xfd, 0x00, 0, 0x80 | (offset & 0x7f), offset >> 7];

@@ -64,3 +64,6 @@ function isFresh(program: string): boolean {
     (name) => statSync(join(repositoryDirectory, "src", String(name))).mtimeMs <= built,
   );
 }
+
+/** Whether `npm run test:aot` runs the tests, so that CAIRN_BINARY is compiled ahead of time. */
+export const isAotUnderTest = process.env.CAIRN_AOT === "1";

@@ -80,6 +80,9 @@ export const memberStatus = z.strictObject({
   clusterId: z.string(),
   memberId: z.string(),
   name: z.string(),
+  build: z
+    .optional(z.literal("aot"))
+    .check(z.describe("Present for the experimental executable that is compiled ahead of time.")),
   hasLeader: z.boolean(),
   isCutOff: z
     .boolean()

@@ -1,10 +1,11 @@
 /** Reads statistics of this process from the operating system. Missing values are undefined. */
 import { readdirSync, readFileSync } from "node:fs";
+import { IS_AOT } from "../../base/version.ts";
 
 const CLOCK_TICKS_PER_SECOND = 100;
 
 /** Name of the runtime, which metrics have instead of a version of Go. */
-export const RUNTIME = `none (Bun ${Bun.version})`;
+export const RUNTIME = `none (Bun ${Bun.version}${IS_AOT ? ", experimental AOT" : ""})`;
 
 export function processSample() {
   const cpu = process.cpuUsage();

@@ -1,6 +1,7 @@
 /** Describes this member without contacting others, so that it also works during an outage. */
 import type { MemberStatus } from "../../api/answers/index.ts";
 import { ALARM_NAMES } from "../../api/index.ts";
+import { IS_AOT } from "../../base/version.ts";
 import type { TopCaller } from "../../http/index.ts";
 import { hexId, type Member } from "../../state/cluster/index.ts";
 import type { EdgeParts } from "../network/edge-parts.ts";
@@ -33,6 +34,7 @@ export function readMemberStatus(
     clusterId: hexId(member.clusterId),
     memberId: hexId(memberId),
     name: config.name,
+    build: IS_AOT ? "aot" : undefined,
     hasLeader: api.health.hasLeader(),
     isCutOff: isCutOff({ member, transport }),
     isCatchingUp: isOutdated || undefined,

@@ -5,7 +5,7 @@
 import { afterAll, expect, test } from "bun:test";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { cairnBinary, cairnCommand } from "../../support/cairn-command.ts";
+import { cairnBinary, cairnCommand, isAotUnderTest } from "../../support/cairn-command.ts";
 import { freePort } from "../../support/cluster/ports.ts";
 import { WAIT_MS } from "../../support/limits.ts";
 import { concurrentLongTest, hasLongTests } from "../../support/long-test.ts";
@@ -209,6 +209,11 @@ test.skipIf(!canPreload)("a member names executable memory if it may not have an
     #include <sys/prctl.h>
     __attribute__((constructor)) static void deny(void) { prctl(65, 1, 0, 0, 0); }`);
   const member = await startMember(newDirectory(), [], { ...environment, BUN_JSC_useJIT: "0" });
+  if (isAotUnderTest) {
+    await member.serves();
+    await member.put("key");
+    return;
+  }
   await member.logs("requires executable memory", READY);
   expect(member.log()).not.toContain("file system that supports locks");
   expect(await member.exited).toBe(1);
