@@ -1,4 +1,4 @@
-/** The last lines of a start in a terminal, for somebody who tries it. Logs that go elsewhere stay as they are. */
+/** The last lines of a start in a terminal or by `npm start`, for somebody who tries it. Other logs stay as they are. */
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { shellWord } from "../../base/shell-word.ts";
@@ -15,6 +15,11 @@ const DEFAULT_URL = /^http:\/\/(?:localhost|127\.0\.0\.1):2379$/;
  */
 export function allowsHints(config: Pick<Config, "log-format">, program: string): boolean {
   return config["log-format"] === "console" && !ETCD_PROGRAM.test(program);
+}
+
+/** Returns whether this is the `start` script of cairn's repository, which would otherwise print nothing. */
+export function isNpmStart(environment: Readonly<Record<string, string | undefined>>): boolean {
+  return environment.npm_lifecycle_event === "start" && environment.npm_package_name === "cairn-kv";
 }
 
 /** Says where the member listens, how to stop it, and what to try next. */

@@ -10,6 +10,7 @@ import {
   RESTART_VARIABLE,
 } from "../../base/embedding.ts";
 import { NewerFormat } from "../../base/newer-format.ts";
+import { IS_AOT } from "../../base/version.ts";
 import { discardCompiledCode, shareOfThreads, type WriteObserver } from "../../io/bun/index.ts";
 import type { RootLogger } from "../../io/bun/log/index.ts";
 import { hostLookups } from "../../io/dns/index.ts";
@@ -32,7 +33,7 @@ import { TlsConfigError } from "../../tls/index.ts";
 import { ownProgram } from "../own-program.ts";
 import { DAMAGED_DATA, dieOfFaults, dieOfQuit, isDamage } from "./die-of-faults.ts";
 import { DirectoryGuard } from "./directory-guard.ts";
-import { allowsHints, commandOf, greetingOf, otherPortsOf } from "./greeting.ts";
+import { allowsHints, commandOf, greetingOf, isNpmStart, otherPortsOf } from "./greeting.ts";
 import { handedSockets } from "./handed-sockets.ts";
 import { notifySupervisor } from "./notify.ts";
 import { awaitFirstCall, delaySignals, hasProgram, onProgramEnd } from "./program-signals.ts";
@@ -72,6 +73,8 @@ export async function runMember(
     commandLine: [process.argv0, ...shownArguments(process.argv.slice(2), "public")],
     traceAttributes: process.env.OTEL_RESOURCE_ATTRIBUTES ?? "",
     opened: (member) => {
+      // This pauses the process, so it must happen before the quorum can depend on the member.
+      if (running === null && !IS_AOT) discardCompiledCode();
       running = member;
       if (!member.member.options.isInMemory) guard.onOpened();
       if (sharing === undefined) recordArchiveUse(member.member.options, config.archive !== "");
@@ -101,7 +104,8 @@ export async function runMember(
   };
   dieOfQuit(log);
   process.on("exit", () => running?.flushAuditLog());
-  const showsHints = process.stderr.isTTY && allowsHints(config, process.argv0);
+  const showsHints =
+    (process.stderr.isTTY || isNpmStart(process.env)) && allowsHints(config, process.argv0);
   try {
     // Whatever has stopped the member also ends the process.
     if ((await startMember(config, host, findPeers)) === null) return STAYS;
@@ -112,7 +116,6 @@ export async function runMember(
     }
     return status;
   }
-  discardCompiledCode();
   warmUpDatabase(running!);
   notifySupervisor(process.env.NOTIFY_SOCKET ?? "", log);
   if (showsHints) {

@@ -3,13 +3,7 @@
 import { EMPTY_BYTES } from "../../base/bytes.ts";
 import { consolePart } from "../../http/console/index.ts";
 import type { FetchHandler, MemberView } from "../../http/index.ts";
-import {
-  createApplication,
-  debugTopPart,
-  debugVarsPart,
-  gatewayPart,
-  versionPart,
-} from "../../http/pages/index.ts";
+import { createApplication, debugTopPart, debugVarsPart } from "../../http/pages/index.ts";
 import { profilePart, restPart } from "../../http/rest/index.ts";
 import { debugVariables } from "../monitoring/debug-vars.ts";
 import { ArchiveReader } from "../overview/archive-reader.ts";
@@ -18,22 +12,19 @@ import { consoleOf } from "./console-of.ts";
 import { namesOf, type PageParts, type ProbePages } from "./probe-pages.ts";
 
 /** Returns all pages of the client listeners. */
-export function memberPages(parts: PageParts, probes: ProbePages): FetchHandler {
+export function memberPages(parts: PageParts, gateway: ProbePages): FetchHandler {
   const { config, member, clock, messageBytesMax, cluster } = parts;
   const { api: services } = member;
-  const { background, slowCalls } = member;
+  const { background } = member;
   const logger = parts.log.named("http/json");
   const pages = [
-    ...probes.routes,
-    versionPart(services.health),
+    ...gateway.routes,
     debugVarsPart(clock, async (query, context) => ({
       ...(await debugVariables(parts, query)),
       ...(await cluster.variables(query, context)),
     })),
     debugTopPart(clock, member.readTop),
   ];
-  const tracer = parts.tracing?.tracer ?? null;
-  const counters = parts.callCounters;
   const calls = { services, clock, messageBytesMax, policy: member.policy };
   const ownNames = namesOf(config);
   if (config["enable-pprof"]) {
@@ -66,7 +57,6 @@ export function memberPages(parts: PageParts, probes: ProbePages): FetchHandler 
       restPart({ ...calls, background, ownNames, member: view, isConsoleReadOnly }),
       consolePart({ ...consoleMode, ownNames }),
     );
-    pages.push(gatewayPart({ ...calls, background, counters, tracer, slowCalls }));
   }
   return createApplication(pages, logger);
 }
