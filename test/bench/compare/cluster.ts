@@ -32,6 +32,8 @@ export interface Host {
 export interface ClusterOptions {
   readonly Host?: new (at: number, dataDirectory: string) => Host;
   readonly flags?: readonly string[];
+  /** The server's command, if it is not the usual one of its kind. */
+  readonly command?: readonly string[] | undefined;
   /** A command that runs each member. */
   readonly wrapper?: readonly string[] | undefined;
   readonly quotaBytes?: number;
@@ -302,7 +304,7 @@ export class Cluster<OwnHost extends Host = Host> {
       ...(this.#options.flags ?? []),
     ];
     return new MemberProcess({
-      command: [...wrapper, ...serverCommand(this.kind), ...flags],
+      command: [...wrapper, ...(this.#options.command ?? serverCommand(this.kind)), ...flags],
       directory: this.directory,
       logPath: join(this.directory, `${name}.log`),
       environment: process.env,

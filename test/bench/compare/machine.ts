@@ -9,6 +9,10 @@ interface DiskSeries {
   readonly latency: { readonly percentiles_ms: Readonly<Record<string, number>> };
 }
 
+export function etcdVersion(): string {
+  return /etcd Version: (\S+)/.exec(output([referenceProgram("etcd"), "--version"]))![1]!;
+}
+
 export function aboutRun({ rounds, directory }: RunPlan): string {
   const disk = JSON.parse(
     output([...cairnCommand("bench"), "disk", directory, "--json", "--seconds", "3"]),
@@ -16,10 +20,9 @@ export function aboutRun({ rounds, directory }: RunPlan): string {
   const sync = disk.series[0]!.latency.percentiles_ms;
   const memory = Math.round(totalmem() / 2 ** 30);
   const commit = output(["git", "-C", repositoryDirectory, "rev-parse", "--short", "HEAD"]);
-  const etcd = /etcd Version: (\S+)/.exec(output([referenceProgram("etcd"), "--version"]))?.[1];
   const place = disk.in_memory ? "a file system in memory (no real disk)" : "a disk";
   return [
-    `Measured on ${new Date().toISOString().slice(0, 10)}: cairn at ${commit.trim()} beside etcd ${etcd}.`,
+    `Measured on ${new Date().toISOString().slice(0, 10)}: cairn at ${commit.trim()} beside etcd ${etcdVersion()}.`,
     `Machine: ${cpus().length} cores (${cpus()[0]!.model}), ${memory} GiB of memory,`,
     `${place} whose fdatasync takes ${sync["50"]} ms (p50) and ${sync["99"]} ms (p99).`,
     rounds === 1 ? "Figures are from a single round." : `Figures are medians of ${rounds} rounds.`,

@@ -4,17 +4,28 @@
  */
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { join, resolve } from "node:path";
 import { parseArgs } from "node:util";
+import { buildAot } from "../../../build/aot.ts";
+import { AOT_TARGET, isOwn } from "../../../build/targets.ts";
 import { isolate } from "../../support/faults/system.ts";
-import { referenceProgram, repositoryDirectory } from "../../support/reference.ts";
+import { repositoryDirectory } from "../../support/reference.ts";
 import { DEGRADED_SCENARIOS } from "./degraded/scenarios.ts";
-import { aboutRun, watchStealTime } from "./machine.ts";
-import { degradedText, replaceGenerated, reportText, TABLE_HEAD, tableLines } from "./report.ts";
+import { aboutRun, etcdVersion, watchStealTime } from "./machine.ts";
+import { readmeText } from "./readme.ts";
+import {
+  degradedText,
+  newerPublishedEtcd,
+  replaceGenerated,
+  reportText,
+  TABLE_HEAD,
+  tableLines,
+} from "./report.ts";
 import { type Result, type RunPlan, runAll } from "./run.ts";
 import { type Measurement, SCENARIOS } from "./workloads.ts";
 
 const PAGE = join(repositoryDirectory, "docs", "benchmarks.md");
+const README = join(repositoryDirectory, "README.md");
 const ALL = [...SCENARIOS, ...DEGRADED_SCENARIOS];
 const [HEALTHY, DEGRADED, NAMES] = [SCENARIOS, DEGRADED_SCENARIOS, ALL].map((scenarios) =>
   scenarios.map(({ name }) => name),
@@ -23,8 +34,9 @@ const IS_ROOT = process.getuid?.() === 0;
 const HELP = `npm run bench:compare -- [options]
 
 Runs the same work on etcd and on cairn in turns and compares them. Needs the reference programs: CAIRN_REFERENCE_DIR,
-or npm run fetch-reference. The slow disk needs strace. A whole run takes about an hour and 30 GB of disk space,
-and writes docs/benchmarks.md. A run with --quick or --only just prints its results. The scenario pods reads
+or npm run fetch-reference. The slow disk needs strace. A whole run takes about 90 minutes and 40 GB of disk space.
+It also builds and measures the AOT executable, and writes the tables of docs/benchmarks.md and the README. A run with
+--quick or --only, or with an older etcd than that of the tables, just prints its results. The scenario pods reads
 through RangeStream, or in pages if etcd is older than 3.7.
 
 The scenarios with degraded links and disks need root, and add about 10 minutes. --only degraded runs all of them, and
@@ -34,6 +46,7 @@ writes their table.
   --only NAMES  run only these scenarios, separated by commas:
                 ${HEALTHY.join(", ")}
                 degraded: ${DEGRADED.join(", ")}
+  --aot PATH    measure this AOT executable too, instead of building one for a whole run
   --rounds N    how often each measurement is repeated (3)
   --dir PATH    where the members have their data (a temporary folder)
 `;
@@ -42,6 +55,7 @@ const { values } = parseArgs({
   options: {
     quick: { type: "boolean", default: false },
     only: { type: "string" },
+    aot: { type: "string" },
     rounds: { type: "string" },
     dir: { type: "string", default: tmpdir() },
     help: { type: "boolean", default: false },
@@ -73,12 +87,19 @@ function planOf(): RunPlan {
 async function main(): Promise<void> {
   if (values.help) return console.log(HELP);
   const plan = planOf();
-  referenceProgram("etcd");
+  const newer = newerPublishedEtcd(readFileSync(PAGE, "utf8"), etcdVersion());
   if (plan.scenarios.some(({ name }) => DEGRADED.includes(name))) {
     if (!IS_ROOT) fail("the degraded scenarios need root");
     isolate();
   } else if (values.only === undefined)
     console.log("The degraded scenarios are skipped, because they need root.");
+  const refusal =
+    newer &&
+    `The tables are not replaced, because they compare with etcd ${newer}, and this is ${etcdVersion()}.`;
+  if (refusal) console.log(refusal);
+  const isWhole = values.only === undefined && !values.quick;
+  const aot =
+    values.aot ?? (isWhole && isOwn(AOT_TARGET) ? (await buildAot()).executable : undefined);
   mkdirSync(plan.directory, { recursive: true });
   const about = aboutRun(plan);
   if (values.quick) console.log("All durations and sizes are a tenth of those that the rows name.");
@@ -86,26 +107,34 @@ async function main(): Promise<void> {
   const describeSteal = watchStealTime();
   const results = new Map<Measurement, Result>();
   let failures = 0;
-  await runAll(plan, {
-    onResult(measurement, result) {
-      results.set(measurement, result);
-      console.log(tableLines(measurement, result).join("\n"));
+  await runAll(
+    { ...plan, aot: aot && resolve(aot) },
+    {
+      onResult(measurement, result) {
+        results.set(measurement, result);
+        console.log(tableLines(measurement, result).join("\n"));
+      },
+      onFailure(where, failure) {
+        failures++;
+        console.error(`${where}: ${failure instanceof Error ? failure.message : failure}`);
+      },
     },
-    onFailure(where, failure) {
-      failures++;
-      console.error(`${where}: ${failure instanceof Error ? failure.message : failure}`);
-    },
-  });
+  );
   const steal = describeSteal();
   console.log(`\n${steal}`);
-  const write = (text: string, command?: string): void => {
-    if (results.size === 0 || values.quick) return;
-    writeFileSync(PAGE, replaceGenerated(readFileSync(PAGE, "utf8"), text, command));
-    console.log(`written: ${PAGE}`);
+  const write = (path: string, text: string, command?: string): void => {
+    if (results.size === 0 || values.quick || refusal) return;
+    writeFileSync(path, replaceGenerated(readFileSync(path, "utf8"), text, command));
+    console.log(`written: ${path}`);
   };
-  if (values.only === undefined) write(reportText(`${about} ${steal}`, results));
+  if (refusal) console.log(refusal);
+  if (isWhole) {
+    write(PAGE, reportText(`${about} ${steal}`, results));
+    write(README, readmeText(etcdVersion(), results));
+  }
   if (DEGRADED_SCENARIOS.every((scenario) => plan.scenarios.includes(scenario))) {
     write(
+      PAGE,
       degradedText(`${aboutRun({ ...plan, rounds: 1 })} ${steal}`, results),
       "the degraded comparison",
     );

@@ -2,7 +2,8 @@ import { expect, test } from "bun:test";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { DEGRADED_SCENARIOS } from "./degraded/scenarios.ts";
-import { degradedText, replaceGenerated, reportText } from "./report.ts";
+import { readmeText } from "./readme.ts";
+import { degradedText, newerPublishedEtcd, replaceGenerated, reportText } from "./report.ts";
 import { medians, summarize } from "./run.ts";
 import { SCENARIOS } from "./workloads.ts";
 
@@ -86,4 +87,37 @@ test("the degraded table has its own place on the page", () => {
   const changed = replaceGenerated(page, "new", "the degraded comparison");
   expect(changed).toContain("degraded comparison writes from here -->\n\nnew\n\n<!--");
   expect(changed).toStartWith(page.slice(0, page.indexOf("<!-- to here -->")));
+});
+
+test("only an etcd that is at least as new may replace the published tables", () => {
+  const page = readFileSync(join(import.meta.dir, "../../../docs/benchmarks.md"), "utf8");
+  const published = newerPublishedEtcd(page, "3.5.30");
+  expect(published).toMatch(/^3\.\d+\.\d+$/);
+  expect(newerPublishedEtcd(page, `${published}-rc.1`)).toBe(published);
+  for (const version of [published, "3.100.0"])
+    expect(newerPublishedEtcd(page, version)).toBeUndefined();
+});
+
+test.each([
+  [
+    "p999Ms",
+    "| p99.9 latency at 100 puts per second, in ms (cairn's worst result) | 2.0 | 9.0 | 3.0 |",
+  ],
+  ["pauseMs", "| a rolling restart: longest pause in ms (cairn's worst result) | 2 | 9 | 3 |"],
+])("the README has both executables, and the worst row if that is %s", (worst, line) => {
+  const results = new Map(
+    measurements.map((measurement) => {
+      const rounds = (value, ofWorst = value) => [
+        Object.fromEntries(
+          measurement.rows.map(({ key }) => [key, key === worst ? ofWorst : value]),
+        ),
+      ];
+      return [measurement, summarize(rounds(2), rounds(4, 9), rounds(3))];
+    }),
+  );
+  const readme = readFileSync(join(import.meta.dir, "../../../README.md"), "utf8");
+  const text = replaceGenerated(readme, readmeText("3.7.1", results));
+  expect(text).toContain("| Puts per second, 64 clients | 2 | 4 | 3 |");
+  expect(text.split("\n").filter((each) => each.includes("worst result"))).toEqual([line]);
+  expect(reportText("", results)).toContain("| CPU seconds | 2.00 | 4.00 | **0.50** | **3.00** |");
 });

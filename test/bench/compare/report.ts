@@ -5,7 +5,8 @@ import { type Measurement, type Row, SCENARIOS } from "./workloads.ts";
 
 const END = "<!-- to here -->";
 
-export const TABLE_HEAD = "| load | figure | etcd | cairn | factor |\n|---|---|--:|--:|--:|";
+export const TABLE_HEAD =
+  "| load | figure | etcd | cairn | factor | cairn AOT |\n|---|---|--:|--:|--:|--:|";
 const DEGRADED_HEAD =
   "| situation | figure | etcd | cairn | factor | etcd's p99 in ms | cairn's p99 in ms | incidents |\n" +
   "|---|---|--:|--:|--:|--:|--:|---|";
@@ -32,10 +33,10 @@ function situationLine({ name, rows }: Measurement, result: Result | undefined):
   const first = rows[0]!;
   if (result === undefined) return `| ${name} | ${first.unit} |  |  | failed |  |  |  |`;
   const [etcdP99, cairnP99] = cellsOf(result, P99);
+  const isBehind = result.cairn.p99Ms! > result.etcd.p99Ms!;
   const cells = [
     ...cellsOf(result, first),
-    etcdP99,
-    result.cairn.p99Ms! > result.etcd.p99Ms! ? `**${cairnP99}**` : cairnP99,
+    ...(rows.includes(P99) ? [etcdP99, isBehind ? `**${cairnP99}**` : cairnP99] : ["", ""]),
     incidentsOf(result, rows),
   ];
   return `| ${[name, first.unit, ...cells].join(" | ")} |`;
@@ -56,8 +57,17 @@ function incidentsOf({ etcd, cairn }: Result, rows: readonly Row[]): string {
 export function tableLines({ name, rows }: Measurement, result: Result | undefined): string[] {
   return rows.map((row, at) => {
     const cells = result === undefined ? ["", "", "failed"] : cellsOf(result, row);
-    return `| ${[at === 0 ? name : "", row.unit, ...cells].join(" | ")} |`;
+    return `| ${[at === 0 ? name : "", row.unit, ...cells, aotCell(result, row)].join(" | ")} |`;
   });
+}
+
+/** The figure is bold if it is behind etcd's. */
+function aotCell(result: Result | undefined, { key, digits, isRate }: Row): string {
+  if (result?.aot === undefined) return "";
+  const [own, ofEtcd] = [result.aot[key]!, result.etcd[key]!];
+  const text = figure(own, digits);
+  const isBehind = text !== figure(ofEtcd, digits) && (isRate ? own < ofEtcd : own > ofEtcd);
+  return isBehind ? `**${text}**` : text;
 }
 
 function cellsOf(result: Result, row: Row): string[] {
@@ -85,6 +95,12 @@ function factorOf(result: Result, { key, isRate, isCount }: Row): string {
   );
   const shown = factor < 1 && text !== "1.00" ? `**${text}**` : text!;
   return result.rounds === 1 ? shown : `${shown} (${low}–${high})`;
+}
+
+/** Returns the version of etcd in the page's tables if it is newer than `version`. */
+export function newerPublishedEtcd(page: string, version: string): string | undefined {
+  const published = Array.from(page.matchAll(/beside etcd (\d\S*)\.$/gm), (match) => match[1]!);
+  return published.find((each) => Bun.semver.order(each, version) > 0);
 }
 
 /** The page with a new generated part; what people wrote around it stays. */

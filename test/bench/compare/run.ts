@@ -1,7 +1,6 @@
 /** Runs the scenarios. Each measurement alternates between etcd and cairn, so that a noisy period affects both. */
 import { mkdtempSync, rmSync } from "node:fs";
 import { join } from "node:path";
-import type { MemberKind } from "../../support/reference-etcd.ts";
 import { Cluster, writeCertificates } from "./cluster.ts";
 import type { Figures } from "./load.ts";
 import type { Measurement, Scenario } from "./workloads.ts";
@@ -13,11 +12,14 @@ export interface RunPlan {
   readonly scale: number;
   /** Where the members have their data. */
   readonly directory: string;
+  /** The path of the AOT executable, if it is measured too. */
+  readonly aot?: string;
 }
 
 export interface Result {
   readonly etcd: Figures;
   readonly cairn: Figures;
+  readonly aot?: Figures;
   readonly rounds: number;
   /** For each figure, the lowest and the highest ratio of cairn to etcd within one round. */
   readonly spread: Readonly<Record<string, readonly [number, number]>>;
@@ -29,7 +31,12 @@ export interface RunListener {
   onFailure(where: string, failure: unknown): void;
 }
 
-const KINDS: readonly MemberKind[] = ["etcd", "cairn"];
+type Store = "etcd" | "cairn" | "aot";
+
+/** The scenarios with a single round measure slow links and disks, and run only the default executable. */
+function storesOf({ aot }: RunPlan, { hasOneRound }: Scenario): Store[] {
+  return aot === undefined || hasOneRound ? ["etcd", "cairn"] : ["etcd", "cairn", "aot"];
+}
 
 export async function runAll(plan: RunPlan, listener: RunListener): Promise<void> {
   const directory = mkdtempSync(join(plan.directory, "cairn-compare-"));
@@ -53,31 +60,43 @@ async function runScenario(
       withCluster(plan, scenario, kind, (cluster) => measurement.measure(cluster, plan.scale)),
     );
   }
-  return withCluster(plan, scenario, "etcd", (etcd) =>
-    withCluster(plan, scenario, "cairn", (cairn) =>
-      measureInTurns(plan, scenario, listener, (kind, measurement) =>
-        measurement.measure(kind === "etcd" ? etcd : cairn, plan.scale),
-      ),
-    ),
-  );
+  const startRest = (clusters: Partial<Record<Store, Cluster>>): Promise<void> => {
+    const next = storesOf(plan, scenario).find((kind) => !(kind in clusters));
+    if (next !== undefined) {
+      return withCluster(plan, scenario, next, (cluster) =>
+        startRest({ ...clusters, [next]: cluster }),
+      );
+    }
+    return measureInTurns(plan, scenario, listener, (kind, measurement) =>
+      measurement.measure(clusters[kind]!, plan.scale),
+    );
+  };
+  return startRest({});
 }
 
 async function withCluster<Value>(
   plan: RunPlan,
   { members, wrapper, Host, flags, isMutualTls, prepare }: Scenario,
-  kind: MemberKind,
+  kind: Store,
   use: (cluster: Cluster) => Promise<Value>,
 ): Promise<Value> {
   const directory = mkdtempSync(join(plan.directory, `${kind}-`));
   let cluster: Cluster | null = null;
   try {
     const certificates = isMutualTls ? await writeCertificates(directory) : null;
-    cluster = await Cluster.start(kind, members, directory, certificates, {
-      wrapper,
-      Host,
-      flags,
-      isMutualTls,
-    });
+    cluster = await Cluster.start(
+      kind === "aot" ? "cairn" : kind,
+      members,
+      directory,
+      certificates,
+      {
+        command: kind === "aot" ? [plan.aot!, "server"] : undefined,
+        wrapper,
+        Host,
+        flags,
+        isMutualTls,
+      },
+    );
     await prepare?.(cluster, plan.scale);
     return await use(cluster);
   } finally {
@@ -88,32 +107,43 @@ async function withCluster<Value>(
 }
 
 async function measureInTurns(
-  { rounds }: RunPlan,
-  { measurements, hasOneRound }: Scenario,
+  plan: RunPlan,
+  scenario: Scenario,
   listener: RunListener,
-  runRound: (kind: MemberKind, measurement: Measurement) => Promise<Figures>,
+  runRound: (kind: Store, measurement: Measurement) => Promise<Figures>,
 ): Promise<void> {
-  for (const measurement of measurements) {
-    const figures: Record<MemberKind, Figures[]> = { etcd: [], cairn: [] };
-    let kind: MemberKind = "etcd";
+  for (const measurement of scenario.measurements) {
+    const figures: Record<Store, Figures[]> = { etcd: [], cairn: [], aot: [] };
+    let kind: Store = "etcd";
     try {
-      for (let round = 0; round < (hasOneRound ? 1 : rounds); round++) {
-        for (kind of KINDS) figures[kind].push(await runRound(kind, measurement));
+      for (let round = 0; round < (scenario.hasOneRound ? 1 : plan.rounds); round++) {
+        for (kind of storesOf(plan, scenario))
+          figures[kind].push(await runRound(kind, measurement));
       }
-      listener.onResult(measurement, summarize(figures.etcd, figures.cairn));
+      listener.onResult(measurement, summarize(figures.etcd, figures.cairn, figures.aot));
     } catch (failure) {
       listener.onFailure(`${measurement.name}, ${kind}`, failure);
     }
   }
 }
 
-export function summarize(etcd: readonly Figures[], cairn: readonly Figures[]): Result {
+export function summarize(
+  etcd: readonly Figures[],
+  cairn: readonly Figures[],
+  aot: readonly Figures[] = [],
+): Result {
   const spread = Object.keys(cairn[0]!).map((key) => {
     const ratios = cairn.map((figures, round) => figures[key]! / etcd[round]![key]!);
     return [key, [Math.min(...ratios), Math.max(...ratios)]];
   });
   const rounds = cairn.length;
-  return { etcd: medians(etcd), cairn: medians(cairn), rounds, spread: Object.fromEntries(spread) };
+  return {
+    etcd: medians(etcd),
+    cairn: medians(cairn),
+    aot: aot.length > 0 ? medians(aot) : undefined,
+    rounds,
+    spread: Object.fromEntries(spread),
+  };
 }
 
 /** Of each figure by itself. */

@@ -42,7 +42,8 @@ export const DEGRADED_SCENARIOS: readonly Scenario[] = [
     Host: VolumeHost,
     rows: [
       { key: "seconds", unit: "seconds for the start and the list", digits: 1 },
-      ...COMMON_ROWS,
+      // The p99 of 100 pages would hide the only slow one, and the time in which etcd reads its file.
+      ...COMMON_ROWS.filter(({ isCount }) => isCount),
     ],
   }),
   scenario("canceled-gets", "gets after a reboot and a canceled burst", situations.canceledGets, {
