@@ -1,4 +1,4 @@
-/** The last lines of a start in a terminal or by `npm start`, for somebody who tries it. Other logs stay as they are. */
+/** The last lines of a start in a terminal or by `npm start`, for somebody who tries it. */
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { shellWord } from "../../base/shell-word.ts";
