@@ -47,6 +47,7 @@ export {
   type Instance,
 } from "./timeline/begin-epoch.ts";
 export { hasDatabase, type Moment, timelineOf } from "./timeline/find-moment.ts";
+export { highestTerm } from "./timeline/highest-term.ts";
 export type { DatabaseImage, LogSource, StateHash } from "./timeline/log-source.ts";
 export { storedAge } from "./timeline/store-time.ts";
 export {

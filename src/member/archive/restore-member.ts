@@ -6,6 +6,7 @@ import {
   clusterOf,
   type Epoch,
   endOfTimeline,
+  highestTerm,
   type Instance,
   indexPathOf,
   MissingMoment,
@@ -130,6 +131,7 @@ async function restoreFrom(
   const path = `${dataDirectory}/${UNFINISHED}`;
   let taken: Omit<RestoredMember, "earlier"> | undefined;
   let successor: string | null = null;
+  let termMin = 0;
   let corruption: string | undefined;
   const {
     mark,
@@ -157,6 +159,7 @@ async function restoreFrom(
       if (mayTakeOver?.(members.map(({ id }) => id)) === false) return null;
       checkRoom(options);
       const end = known ?? (await endOfTimeline(archive, timeline));
+      termMin = await highestTerm(archive, end);
       const check = (latest: Position): string | undefined => successorOf(latest) || undefined;
       const claim: Claim<string> = waking?.claim ?? { keepsRevision: false, check };
       const begunEpoch = await beginEpoch(archive, instance, end, claim);
@@ -194,7 +197,7 @@ async function restoreFrom(
   const indexPath = indexPathOf(path);
   if (disk.exists(indexPath)) disk.rename(indexPath, `${next}/snap/index.cairn`);
   disk.syncDirectory(`${next}/snap`);
-  makeLog(options, timeline, next, waking?.self);
+  makeLog(options, timeline, next, waking?.self, termMin);
   // A member without data may never keep its disk. It promises that its next start waits for the archive, so
   // that a successor need not skip revisions. The start after that depends on the flags alone.
   const needsArchive = !hasSegments(options) || instance.isSynced || options.isInMemory === true;
@@ -223,6 +226,7 @@ function makeLog(
   timeline: string,
   directory: string,
   successor: Identity | undefined,
+  termMin: number,
 ): void {
   const image = DatabaseImage.open(disk, `${directory}/snap/db`);
   if (typeof image === "string") throw new StartProblem(`the archive is corrupt: ${image}`);
@@ -235,7 +239,7 @@ function makeLog(
   if (self === undefined) return;
   const owner = { memberId: self.id, clusterId: clusterOf(timeline) };
   const entries = successor === undefined ? [] : wakingEntries(successor, members, applied);
-  continueLog(disk, `${directory}/wal`, owner, applied, entries);
+  continueLog(disk, `${directory}/wal`, owner, applied, entries, termMin);
 }
 
 function putInPlace({ disk, dataDirectory }: MemberOptions, next: string): void {

@@ -18,10 +18,11 @@ export function continueLog(
   owner: WalMetadata,
   { appliedIndex, appliedTerm }: ContinuedState,
   committed: readonly Entry[] = [],
+  termMin: number = 0,
 ): void {
   const log = WriteAheadLog.create({ disk, directory: walDirectory, releaseFor }, owner);
   log.replaceBySnapshot(appliedIndex, appliedTerm);
   const { term, index } = committed.at(-1) ?? { term: appliedTerm, index: appliedIndex };
-  log.append(committed, { term, vote: 0n, commit: index });
+  log.append(committed, { term: Math.max(term, termMin), vote: 0n, commit: index });
   log.close();
 }

@@ -7,6 +7,7 @@ import { join } from "node:path";
 import { cairnCommand } from "../../support/cairn-command.ts";
 import { quickCluster } from "../../support/cluster/cluster-processes.ts";
 import { ManagedCluster } from "../../support/cluster/managed-cluster.ts";
+import { raiseTerm, termOf } from "../../support/cluster/raft-term.ts";
 import { TEST_MS } from "../../support/limits.ts";
 import { concurrentLongTest, hasLongTests } from "../../support/long-test.ts";
 import { releasedProgram } from "../../support/released-program.ts";
@@ -235,18 +236,23 @@ describe("a self-managed cluster", () => {
       };
       const current = join(cluster.processes.directory, "archive", "current");
       await cluster.processes.wait("a current timeline", async () => existsSync(current));
+      await raiseTerm(cluster.processes);
       cluster.startLoad();
       await write(cluster);
+      const term = await termOf(founders[0]);
       await restartEmpty("terminate");
       await cluster.waitUntilReady(...founders);
       await expectAllWrites(cluster, founders[2]);
       await cluster.stopLoad();
+      const wokenTerm = await termOf(founders[0]);
+      expect(wokenTerm).toBeGreaterThanOrEqual(term);
       await restartEmpty("kill");
       await cluster.waitForReason(founders[0], "--wake-after-crash");
       cluster.flags.push("--wake-after-crash");
       await restartEmpty("kill");
       await cluster.waitUntilReady(...founders);
       expect((await founders[1].status()).revision).toBeGreaterThan(1_000_000);
+      expect(await termOf(founders[0])).toBeGreaterThanOrEqual(wokenTerm);
     },
     TEST_MS,
   );

@@ -11,6 +11,7 @@ import { cairnCommand, cairnExists } from "../../support/cairn-command.ts";
 import type { ClusterMember } from "../../support/cluster/cluster-member.ts";
 import { type ClusterProcesses, QUICK_EXIT } from "../../support/cluster/cluster-processes.ts";
 import { HistoryReader } from "../../support/cluster/history-reader.ts";
+import { raiseTerm, termOf } from "../../support/cluster/raft-term.ts";
 import { RecordedLoad } from "../../support/cluster/recorded-load.ts";
 import {
   followerFlags,
@@ -69,6 +70,7 @@ describeLongWithReference("cairn ctl migrate", () => {
       "a fenced cutover under load takes every acknowledged write along, and nothing else",
       async () => {
         const { cluster, follower } = await follow(3);
+        await raiseTerm(cluster);
         await plainLoad(cluster, 500);
         const archive = `${follower.dataDirectory}.archive`;
         const flags = [...followerFlags, `--archive=file://${archive}`];
@@ -81,9 +83,11 @@ describeLongWithReference("cairn ctl migrate", () => {
           expect.stringContaining("still receiving writes"),
         ]);
         expect(existsSync(`${archive}/timelines`)).toBe(false);
+        const term = await termOf(cluster.members[0]);
         const done = await migrate(follower, "cutover", "--fence");
         expect([done.code, done.stderr]).toEqual([0, ""]);
         expect(done.stdout).toContain(`point clients at http://${follower.endpoint}`);
+        expect(await termOf(follower)).toBeGreaterThanOrEqual(term);
         const told = await writing;
         const range = { key: "writer/", range_end: "writer0" };
         const found = await follower.client.unary(method("KV", "Range"), range);
