@@ -74,16 +74,16 @@ export async function compileAot(
 /** These are all the differences from the source of the default executable. They keep the line numbers. */
 function sourceChanges(crcModule: string): Bun.BunPlugin {
   const changes: Record<string, Record<string, string>> = {
-    "base/version.ts": { "IS_AOT: boolean = false": "IS_AOT: boolean = true" },
+    "src/base/version.ts": { "IS_AOT: boolean = false": "IS_AOT: boolean = true" },
     // The compiler follows only imports with a constant name.
-    "cli/executable.ts": { 'new URL("main.js", import.meta.url).href': '"./main.ts"' },
+    "src/cli/executable.ts": { 'new URL("main.js", import.meta.url).href': '"./main.ts"' },
     // Macros count as code generation from strings.
-    "console/index.ts": {
+    "src/console/index.ts": {
       'import { bundlePage } from "./bundle.ts" with { type: "macro" };': "",
       "bundlePage()": JSON.stringify(bundlePage()),
     },
     // Only an imported WebAssembly file is compiled. The interpreter would be 30 times slower.
-    "base/crc32c-fold.ts": {
+    "src/base/crc32c-fold.ts": {
       "export class Folder": `import { readFileSync } from "node:fs"; import path from ${JSON.stringify(crcModule)} with { type: "file" }; export class Folder`,
       "Module(assemble())": "Module(readFileSync(path))",
     },
@@ -91,11 +91,15 @@ function sourceChanges(crcModule: string): Bun.BunPlugin {
   return {
     name: "aot",
     setup(build: Bun.PluginBuilder): void {
+      // cairn uses none of pino's transports. They load code from the disk, for which Bun would embed the checkout's path.
+      build.onLoad({ filter: /\/node_modules\/pino\/lib\/transport\.js$/ }, () => ({
+        contents: "module.exports = null;",
+      }));
       for (const [file, replacements] of Object.entries(changes)) {
-        const path = join(root, "src", file);
+        const path = join(root, file);
         let contents = readFileSync(path, "utf8");
         for (const [text, replacement] of Object.entries(replacements)) {
-          if (!contents.includes(text)) throw new Error(`src/${file} no longer contains ${text}`);
+          if (!contents.includes(text)) throw new Error(`${file} no longer contains ${text}`);
           contents = contents.replace(text, () => replacement);
         }
         build.onLoad({ filter: new RegExp(`^${RegExp.escape(path)}$`) }, () => ({ contents }));

@@ -2,6 +2,7 @@
  * `npm run build`: dist/cairn and what belongs beside it; with --all also the executables for the other platforms.
  * With --aot, it builds only dist/aot.
  */
+import { execFileSync } from "node:child_process";
 import { linkSync, mkdirSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { buildAot } from "./aot.ts";
@@ -12,6 +13,10 @@ import { NOTICES, notices } from "./notices.ts";
 import { isOwn, TARGETS } from "./targets.ts";
 
 if (process.argv.includes("--aot")) {
+  // The compiler uses the types of packages, so a partial installation would not give the executable that is tested.
+  execFileSync(Bun.which("node") ?? process.execPath, [join(import.meta.dir, "setup.mjs")], {
+    stdio: "inherit",
+  });
   await buildAot();
   console.error("build: dist/aot/cairn is ready; it is experimental");
   process.exit(0);

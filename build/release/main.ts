@@ -121,8 +121,8 @@ function writeFor(target: Target, executable: string, work: string): Image | nul
 /** Writes the archive and the image of the AOT executable. No installer or package selects their names. */
 async function writeAot(): Promise<void> {
   const aot = await buildAot();
-  if (!Bun.deepEquals(aot.packages, packages)) {
-    throw new Error("the two executables have different packages, but share a bill of materials");
+  if (aot.packages.some((each) => !packages.some((listed) => Bun.deepEquals(each, listed)))) {
+    throw new Error("the AOT executable has a package that the bill of materials lacks");
   }
   inTemporaryDirectory((work) => {
     const folder = join(work, `cairn-v${version}-linux-amd64-aot`);
