@@ -75,6 +75,11 @@ export class MemberOracles {
 
   watch(name: string, member: Member): void {
     const { hub, stateMachine, lessor, store } = member.state;
+    // A restore can apply an archived compaction that no member has applied before.
+    this.#recorder.compactedRevision = Math.max(
+      this.#recorder.compactedRevision,
+      store.compactRevision(),
+    );
     this.#deadlines.watch(name, member.state, (transition) => {
       if (this.#commands.has(transition.index)) return;
       this.#commands.add(transition.index);
