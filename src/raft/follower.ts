@@ -51,12 +51,31 @@ export function tickFollower(core: RaftCore): void {
   const { electionTimeoutTicks } = core.options;
   core.electionElapsedTicks++;
   core.forwardedReads.expire(core.ticks - READ_ELECTIONS * electionTimeoutTicks, core.abortedReads);
+  if (!core.isMember && core.electionElapsedTicks <= electionTimeoutTicks) repeatRemoval(core);
   if (core.failoverVoters !== null) {
     campaignInFailover(core);
     return;
   }
   if (core.electionElapsedTicks < core.electionPatienceTicks || !core.isPromotable()) return;
   campaignAfterTimeout(core);
+}
+
+/**
+ * A leader that has removed itself from a cluster of two repeats its commit index, because the other voter can never be
+ * elected without it. A rejected pre-vote carries that index, and every release reads it.
+ */
+function repeatRemoval(core: RaftCore): void {
+  const { id: from, term } = core;
+  const { voters } = core.configuration;
+  if (voters.length !== 1 || core.vote !== from || core.log.lastTerm !== term) return;
+  core.send({
+    kind: "pre-vote-response",
+    from,
+    to: voters[0]!,
+    term,
+    granted: false,
+    ...core.commitMark(),
+  });
 }
 
 /**

@@ -346,6 +346,22 @@ describe("the leader itself", () => {
     expect(leader.status.role).toBe("follower");
   });
 
+  test("the other of two voters leads although it missed the first notice of the removal", () => {
+    const cluster = TestCluster.of(2);
+    const [leader, other] = [cluster.elect(1), cluster.at(2)];
+    leader.proposeChange("remove", 1);
+    for (const message of leader.settle()) other.raft.step(message);
+    for (const message of other.settle()) leader.raft.step(message);
+    leader.settle();
+    expect(other.raft.commit).toBeLessThan(leader.raft.commit);
+    cluster.tickAll();
+    cluster.isolate(1);
+    cluster.tickAll(60);
+    expect(cluster.leaders()).toEqual([2n]);
+    leader.tick();
+    expect(leader.settle()).toEqual([]);
+  });
+
   test("a leader that is demoted gives up too", () => {
     const cluster = TestCluster.of(3);
     const leader = cluster.elect(1);
