@@ -72,6 +72,11 @@ export class ProgressCheck {
     this.demand("the outage", () => world.nowMs >= untilMs - CHECK_INTERVAL_MS, Infinity);
   }
 
+  allowHandover(): void {
+    this.#expected = null;
+    this.allowSnapshots();
+  }
+
   allowSnapshots(): void {
     this.#snapshotsMax = Number.POSITIVE_INFINITY;
   }

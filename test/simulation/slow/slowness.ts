@@ -89,7 +89,11 @@ export class Slowness {
   /** Each large put occupies a link for longer than an election timeout. */
   slowLinks(leader: SimMember, follower: SimMember): void {
     const bytesPerMs = this.#between(20, 30);
-    this.#narrow(this.#random.pick([this.#members, [leader], [follower]]), bytesPerMs);
+    const narrow = this.#random.pick([this.#members, [leader], [follower]]);
+    this.#narrow(narrow, bytesPerMs);
+    // If writes time out behind only the leader's links, it fails the test of the links, and the others pass it.
+    if (narrow.every((each) => each === leader))
+      this.#load.onFailedPut = () => this.#check.allowHandover();
     const isBurst = this.#random.chance(0.5);
     let pending = 0;
     for (let i = 0; i < LARGE_PUTS; i++) {
