@@ -61,6 +61,7 @@ export async function compileAot(
   };
   const { metafile } = await Bun.build({
     entrypoints: [entry],
+    root,
     compile,
     tsconfig,
     define: BUNDLE_CONSTANTS,

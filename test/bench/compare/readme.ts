@@ -10,11 +10,7 @@ const ROWS = [
   ["Seconds without writes after the leader's process is killed", "failover", "seconds"],
   ["Median latency at 100 puts per second, in ms", "a quiet control plane", "p50Ms"],
   ["p99.9 latency at 100 puts per second, in ms", "a quiet control plane", "p999Ms"],
-  [
-    "Anonymous memory of a member at 100 puts per second, in MiB",
-    "100 puts/s for 20 s, after",
-    "anonymousMiB",
-  ],
+  ["MiB of memory per member at 100 puts per second", "100 puts/s for 20 s, after", "anonymousMiB"],
 ];
 
 export function readmeText(etcdVersion: string, results: ReadonlyMap<Measurement, Result>): string {
@@ -36,7 +32,7 @@ export function readmeText(etcdVersion: string, results: ReadonlyMap<Measurement
   if (worst)
     names.set(
       worst,
-      `${names.get(worst) ?? `${worst.load}: ${worst.unit}`} (cairn's worst result)`,
+      `cairn's worst result: ${names.get(worst) ?? `${worst.unit} for ${worst.load}`}`,
     );
   const lines = [...names].map(([{ values, digits }, name]) => {
     const cells = values.map((value) =>

@@ -101,9 +101,9 @@ test("only an etcd that is at least as new may replace the published tables", ()
 test.each([
   [
     "p999Ms",
-    "| p99.9 latency at 100 puts per second, in ms (cairn's worst result) | 2.0 | 9.0 | 3.0 |",
+    "| cairn's worst result: p99.9 latency at 100 puts per second, in ms | 2.0 | 9.0 | 3.0 |",
   ],
-  ["pauseMs", "| a rolling restart: longest pause in ms (cairn's worst result) | 2 | 9 | 3 |"],
+  ["pauseMs", "| cairn's worst result: longest pause in ms for a rolling restart | 2 | 9 | 3 |"],
 ])("the README has both executables, and the worst row if that is %s", (worst, line) => {
   const results = new Map(
     measurements.map((measurement) => {
