@@ -11,7 +11,8 @@ import { PeerRequests } from "../requests/peer-requests.ts";
 import { DivergenceWatch } from "./divergence-watch.ts";
 
 /** Starts members 1, 2 and 3, which have applied three entries. The last one is different on member 3. */
-function divergedCluster() {
+function divergedCluster(last = "odd") {
+  const sizes: number[] = [];
   const clock = new SimClock();
   const ids = new Set([1n, 2n, 3n]);
   const membership = {
@@ -33,7 +34,10 @@ function divergedCluster() {
       membership,
       memberId,
       transport: {
-        request: (to, name, body, _ms, done) => routes.get(to)!.handle(memberId, name, body, done),
+        request: (to, name, body, _ms, done) => {
+          sizes.push(body.length);
+          routes.get(to)!.handle(memberId, name, body, done);
+        },
       },
       peerRequests: routes.get(memberId)!,
       clock,
@@ -42,10 +46,10 @@ function divergedCluster() {
     watch.start();
     return { disk, chain, watch };
   };
-  const members = [start(1n, "usual"), start(2n, "usual"), start(3n, "odd")] as const;
+  const members = [start(1n, "usual"), start(2n, "usual"), start(3n, last)] as const;
   clock.advance(1000);
   const reports = () => members.map(({ watch }) => divergedIdsOf([watch.statusError() ?? ""]));
-  return { clock, ids, members, reports };
+  return { clock, ids, members, reports, sizes };
 }
 
 test("both sides name each other, and the majority does not outvote the third member", () => {
@@ -95,4 +99,37 @@ test("a match from before the divergence resolves nothing, but a later one does"
     chain.reset({ start: 6, index: 6, hash: 0 }, TermMarks.beginningAt(6, 1, 9), 9);
   clock.advance(1000);
   expect(reports()).toEqual([[], [], []]);
+});
+
+function elect(members, lastTerm, command) {
+  for (const { chain } of members) {
+    for (let term = chain.terms.term + 1; term <= lastTerm; term++) {
+      chain.add(2 * term, term, null, term + 1);
+      chain.add(2 * term + 1, term, utf8(command), term + 2);
+    }
+  }
+}
+
+test("a summary fits into a small packet, unless the peer may have returned with other data", () => {
+  const { clock, members, sizes } = divergedCluster("usual");
+  const { watch } = members[0];
+  elect(members, 30, "usual");
+  clock.advance(1000);
+  watch.sendSummary(2n);
+  expect(Math.max(...sizes)).toBeLessThan(1000);
+  watch.onDown(2n);
+  watch.sendSummary(2n);
+  members[2].watch.stop();
+  const afterExit = sizes.at(-1);
+  clock.advance(3000);
+  watch.sendSummary(3n);
+  expect([afterExit, sizes.at(-1)]).toEqual(Array(2).fill(members[0].chain.summary().length));
+});
+
+test("periodic summaries reveal a divergence to a member that is many terms behind", () => {
+  const { clock, members, reports } = divergedCluster("usual");
+  elect(members.slice(0, 2), 20, "usual");
+  elect(members.slice(2), 2, "odd");
+  clock.advance(1000);
+  expect(reports()).toEqual([[3n], [3n], [1n, 2n]]);
 });

@@ -19,6 +19,12 @@ import type { PeerRequests } from "../requests/peer-requests.ts";
 /** Releases up to 0.3.0 respond that they do not know this request. */
 export const CHAIN_REQUEST = "entry-chain";
 const INTERVAL_MS = 1000;
+/**
+ * Summaries share the connection of the heartbeats, which one large packet would block behind a wrong MTU. A peer that
+ * was just compared gets only the latest marks, which the member that is ahead compares with all of its own.
+ */
+const LATEST_TERM_MARKS = 4;
+const AWAY_MS = 2.5 * INTERVAL_MS;
 
 const errDiverged = new EtcdError(
   GrpcCode.Unavailable,
@@ -42,6 +48,7 @@ export class DivergenceWatch {
   readonly #listeners: ((error: EtcdError) => void)[] = [];
   readonly #parts: DivergenceWatchParts;
   readonly #appliedIndexes = new Map<bigint, number>();
+  readonly #comparedMs = new Map<bigint, number>();
   #timer: Timer | null = null;
   #isStopped = false;
 
@@ -78,15 +85,23 @@ export class DivergenceWatch {
     return this.#appliedIndexes.get(peer) ?? 0;
   }
 
-  sendSummary(peer: bigint): void {
-    const { chain, transport } = this.#parts;
-    transport.request(peer, CHAIN_REQUEST, chain.summary(), INTERVAL_MS, () => {});
+  /** The peer's process may have ended, and the next one may have other data. */
+  onDown(peer: bigint): void {
+    this.#comparedMs.delete(peer);
+  }
+
+  sendSummary(peer: bigint, isPeriodic: boolean = false): void {
+    const { chain, clock, transport } = this.#parts;
+    const isPresent = clock.monotonicMs() - (this.#comparedMs.get(peer) ?? -Infinity) < AWAY_MS;
+    const isShort = (isPeriodic || isPresent) && !this.hasDiverged(peer);
+    const summary = chain.summary(isShort ? LATEST_TERM_MARKS : undefined);
+    transport.request(peer, CHAIN_REQUEST, summary, INTERVAL_MS, () => {});
   }
 
   start(): void {
     const { membership, memberId, clock } = this.#parts;
     this.onApplied();
-    for (const { id } of membership.members()) if (id !== memberId) this.sendSummary(id);
+    for (const { id } of membership.members()) if (id !== memberId) this.sendSummary(id, true);
     this.#timer = clock.setTimer(INTERVAL_MS, () => this.start());
   }
 
@@ -110,6 +125,7 @@ export class DivergenceWatch {
     this.#appliedIndexes.set(peer, EntryChain.appliedIndexOf(summary));
     const comparison = chain.compare(summary);
     if (comparison === null) return;
+    this.#comparedMs.set(peer, this.#parts.clock.monotonicMs());
     const { verdict, index } = comparison;
     const divergedIndex = records.indexes.get(peer);
     if (divergedIndex !== undefined) {

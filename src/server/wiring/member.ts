@@ -112,6 +112,7 @@ export class Member {
         receive: (messages) => this.#receive(messages),
         unreachable: (member) => parts.node.raft.reportUnreachable(member),
         down: (member, connected) => {
+          parts.divergence.onDown(member);
           if (!this.#takesPart) return;
           parts.orphans.memberDown(member);
           parts.loop.memberDown(member, connected);

@@ -68,8 +68,8 @@ export class EntryChain {
   }
 
   /** Returns the argument for another member's `compare` and `adopt`. */
-  summary(): Uint8Array {
-    const terms = this.#terms.numbers();
+  summary(termMarksMax?: number): Uint8Array {
+    const terms = this.#terms.numbers(termMarksMax);
     const numbers = new Float64Array(TERMS_AT + terms.length);
     numbers.set([this.#start, this.#index]);
     numbers.set(this.#marks, MARKS_AT);

@@ -60,8 +60,10 @@ export class TermMarks {
     return this.#latest.kind !== MarkKind.base;
   }
 
-  numbers(): number[] {
-    return this.#marks.flatMap(({ index, term, kind, hash }) => [index, term, kind, hash]);
+  numbers(latestCount: number = MARKS_MAX): number[] {
+    return this.#marks
+      .slice(-latestCount)
+      .flatMap(({ index, term, kind, hash }) => [index, term, kind, hash]);
   }
 
   /** Must be called for every entry, in order. */

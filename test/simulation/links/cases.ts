@@ -43,6 +43,7 @@ export function casesOf(family: keyof typeof FAMILIES, seed: number): Case[] {
       seed: random.below(2 ** 31),
     })),
   );
+  for (const each of cases) each.hasManyTerms = each.seed % 2 === 1;
   return cases.sort((a, b) => a.seed - b.seed);
 }
 

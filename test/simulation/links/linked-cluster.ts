@@ -24,6 +24,8 @@ export interface ClusterSettings extends NetworkSettings {
   readonly seed: number;
   /** The members that follow the rule of release 0.8.0. */
   readonly oldMembers?: readonly number[];
+  /** Whether the cluster has had so many elections that a member's summary of its history needs a large packet. */
+  readonly hasManyTerms?: boolean;
 }
 
 /** Times are in seconds since the cluster was ready, with member 0 as its leader. */
@@ -47,6 +49,11 @@ export class LinkedCluster {
     this.network = new ByteNetwork(this.world, settings);
     this.hosts = this.network.hosts = upTo(size).map((index) => this.#start(index, size));
     for (const index of settings.oldMembers ?? []) useOldRule(this.hosts[index].member);
+    while (settings.hasManyTerms && this.hosts[0].member.node.term() < 20) {
+      const next = this.hosts[(this.leader() + 1) % size].member;
+      this.hosts[this.leader()]?.member.node.raft.transferLeadership(next.memberId);
+      this.run(0.5);
+    }
     while (this.leader() !== 0) {
       this.hosts[this.leader()]?.member.node.raft.transferLeadership(this.hosts[0].member.memberId);
       this.run(0.5);

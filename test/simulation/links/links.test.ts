@@ -101,6 +101,19 @@ longTest("probes do not break the TLS connections that still carry small writes"
   expect([cluster.elections, failingSince(cluster, 0)]).toEqual([[], [1]]);
 });
 
+longTest("after many elections, a wrong MTU still passes small writes and renewals", () => {
+  for (const size of [2, 3]) {
+    for (const hasTls of [false, true]) {
+      const cluster = started(everywhere(size, "m"), SMALL_BYTES, { hasTls, hasManyTerms: true });
+      cluster.run(20);
+      expect([cluster.elections, failingSince(cluster, 0)]).toEqual([[], []]);
+    }
+  }
+  const cluster = started(["...", "m.m", "..."], 4000, { hasManyTerms: true });
+  cluster.run(40);
+  expect(cluster.leases()).toEqual({ abandoned: false, renewed: [true, true, true] });
+});
+
 longTest("an entry that no link carries is discarded, so that small writes continue", () => {
   const cluster = started(everywhere(3, "m"), SMALL_BYTES);
   cluster.after(1, () => cluster.put(0, 4000));
