@@ -18,6 +18,7 @@ export interface SlowParts {
 }
 
 export class ProgressCheck {
+  mayHandOver = (): boolean => false;
   readonly #parts: SlowParts;
   readonly #load: SteadyLoad;
   /** The leader that must stay, or null while an election is allowed. */
@@ -72,11 +73,6 @@ export class ProgressCheck {
     this.demand("the outage", () => world.nowMs >= untilMs - CHECK_INTERVAL_MS, Infinity);
   }
 
-  allowHandover(): void {
-    this.#expected = null;
-    this.allowSnapshots();
-  }
-
   allowSnapshots(): void {
     this.#snapshotsMax = Number.POSITIVE_INFINITY;
   }
@@ -126,6 +122,11 @@ export class ProgressCheck {
     const { leader, term } = this.#expected;
     const { node, state } = leader.member!;
     if (!node.isLeader() || node.term() !== term) {
+      if (this.mayHandOver()) {
+        this.#expected = null;
+        this.allowSnapshots();
+        return;
+      }
       this.#report("needless-election", `${leader.name} no longer leads term ${term}`);
     }
     for (const [{ name }, lease] of this.#load.leases) {

@@ -91,9 +91,10 @@ export class Slowness {
     const bytesPerMs = this.#between(20, 30);
     const narrow = this.#random.pick([this.#members, [leader], [follower]]);
     this.#narrow(narrow, bytesPerMs);
-    // If writes time out behind only the leader's links, it fails the test of the links, and the others pass it.
-    if (narrow.every((each) => each === leader))
-      this.#load.onFailedPut = () => this.#check.allowHandover();
+    // A leader may resign if writes time out behind only its own links, or if none succeeds for a request timeout.
+    this.#check.mayHandOver = () =>
+      (this.#load.hasFailedPut && narrow.every((each) => each === leader)) ||
+      this.#parts.world.nowMs - this.#load.lastPutMs >= requestTimeoutMs(leader.member!.options);
     const isBurst = this.#random.chance(0.5);
     let pending = 0;
     for (let i = 0; i < LARGE_PUTS; i++) {

@@ -15,7 +15,8 @@ const LEASE_SECONDS = 5;
 const RENEWAL_INTERVAL_MS = (1000 * LEASE_SECONDS) / 3;
 
 export class SteadyLoad {
-  onFailedPut = (): void => {};
+  hasFailedPut = false;
+  lastPutMs = 0;
   /** Number of requests that have succeeded. */
   readonly served = { put: 0, range: 0 };
   /** Leases that have been granted, by the member through which they are renewed. */
@@ -92,7 +93,8 @@ export class SteadyLoad {
       if (error !== null)
         this.#recorder.report(checkError(this.#cluster, member, request, error, caller));
       if (error === null && request.kind in this.served) this.served[request.kind]++;
-      if (error !== null && request.kind === "put") this.onFailedPut();
+      if (request.kind === "put" && error === null) this.lastPutMs = returnTime;
+      else if (request.kind === "put") this.hasFailedPut = true;
       done();
     });
     member.process.input(1, () => callMember(member.services!, request, LEASE_SECONDS, call));
