@@ -25,7 +25,7 @@ export const authDivergences: readonly Divergence[] = [
     id: "leases-and-strangers",
     section: "users",
     topic: "Client certificates whose common name is not a user",
-    etcd: "Can list and renew all leases, and revoke leases that have no keys",
+    etcd: "Can list and renew all leases, and revoke those without keys",
     cairn: "Can grant leases and read their TTLs, but have no other access to leases or keys",
     expect: (step) => (isStrangerWithLease(step) ? DENIED : undefined),
   },
@@ -34,16 +34,16 @@ export const authDivergences: readonly Divergence[] = [
     section: "users",
     topic: "Client certificates without a common name, with `--client-cert-auth`",
     etcd: "Can list members and grant leases",
-    cairn: "Get the error `etcdserver: user name is empty` until the client logs in",
+    cairn: "Get `etcdserver: user name is empty` until the client logs in",
   },
   {
     id: "permission-granted-again",
     section: "users",
     topic: "Granting a role a different permission for the same range",
     etcd:
-      "May leave the old permission in place if the role has several permissions that start at the same " +
-      "key. For example, `readwrite` may survive a grant of `read`",
-    cairn: "Always replaces the old permission",
+      "May keep the old permission if the role has several that start at the same key. For example, " +
+      "`readwrite` may survive a grant of `read`",
+    cairn: "Always replaces it",
   },
   {
     id: "tokens-of-one-user",
@@ -57,14 +57,14 @@ export const authDivergences: readonly Divergence[] = [
     section: "users",
     topic: "`--auth-token=jwt`",
     etcd: "Accepts an ECDSA key that does not match the signing method, after which every login fails",
-    cairn: "Refuses to start with such a key",
+    cairn: "Refuses to start",
   },
   {
     id: "jwt-and-empty-leases",
     section: "users",
-    topic: "Signed tokens that were issued before the last change to users or roles",
-    etcd: "Are still accepted in requests for leases that have no keys",
-    cairn: "Are accepted in lease requests only if the user is root",
+    topic: "Signed tokens issued before the last change to users or roles",
+    etcd: "Are accepted in requests for leases without keys",
+    cairn: "Are accepted in lease requests only from root",
   },
   {
     id: "auth-status",

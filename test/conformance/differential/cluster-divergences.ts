@@ -13,9 +13,7 @@ export const clusterDivergences: readonly Divergence[] = [
   {
     id: "large-grant",
     section: "running",
-    topic:
-      "Granting a permission or a role, if the role or user would become larger than 1/64 of the " +
-      "memory limit",
+    topic: "A grant that would make a role or user larger than 1/64 of the memory limit",
     etcd: "Accepted",
     cairn: "[Rejected](limits.md)",
   },
@@ -34,8 +32,8 @@ export const clusterDivergences: readonly Divergence[] = [
       "Restart with their full TTL. The feature gate `LeaseCheckpoint`, which is off by default, " +
       "preserves a lease's remaining time, but only while more than five minutes are left",
     cairn:
-      "`LeaseCheckpoint` is on by default, and preserves the remaining time of every lease whose " +
-      "TTL is longer than five minutes. `--feature-gates=LeaseCheckpoint=false` turns it off",
+      "The gate is on by default, and covers every lease whose TTL exceeds five minutes. " +
+      "`--feature-gates=LeaseCheckpoint=false` turns it off",
   },
   {
     id: "read-leader-changed",
@@ -47,20 +45,18 @@ export const clusterDivergences: readonly Divergence[] = [
   {
     id: "wiped-member",
     section: "clusters",
-    topic: "A member that has lost its data directory",
+    topic: "A member without its data directory",
     etcd: "Can start under its old ID with `--initial-cluster-state=existing`",
     cairn:
-      "Refuses to start, because its vote could cause acknowledged writes to be lost. Remove it and add " +
-      "it again, or run `cairn util repair`",
+      "Refuses to start, because its vote could lose acknowledged writes. Remove it and add it again, or " +
+      "run `cairn util repair`",
   },
   {
     id: "force-new-cluster-whole-log",
     section: "clusters",
     topic: "`--force-new-cluster`",
     etcd: "Drops the log entries after this member's commit index",
-    cairn:
-      "Keeps those entries, because they may be acknowledged writes. The result is still a cluster of one " +
-      "member",
+    cairn: "Keeps them, because they may be acknowledged writes. The cluster still has one member",
   },
   {
     id: "last-voter",
@@ -81,12 +77,12 @@ export const clusterDivergences: readonly Divergence[] = [
     section: "clusters",
     topic: "Two concurrent membership changes",
     etcd: "The second can be dropped without a response",
-    cairn: "The second runs after the first",
+    cairn: "They run in turn",
   },
   {
     id: "names-before-start",
     section: "clusters",
-    topic: "Members that have not started yet",
+    topic: "Unstarted members",
     etcd: "Have a name if they are in `--initial-cluster`, so `member list` shows them as started",
     cairn: "Have no name, and are shown as unstarted",
   },

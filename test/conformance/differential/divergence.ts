@@ -46,11 +46,10 @@ export const divergences: readonly Divergence[] = [
     id: "quota-counts-live-bytes",
     section: "running",
     topic: "Quota",
-    etcd: "Limits the size of the database file, which only defragmentation reduces",
+    etcd: "Limits the database file's size, which only defragmentation reduces",
     cairn:
-      "Limits the bytes in use, so deleting and compacting frees space. " +
-      "`etcd_mvcc_db_total_size_in_bytes` also reports the bytes in use. The size of the file is in " +
-      "`cairn_database_file_bytes`, and in `dbSize` of Status",
+      "Limits the bytes in use, so deleting and compacting frees space. `etcd_mvcc_db_total_size_in_bytes` " +
+      "reports them too. The file's size is in `cairn_database_file_bytes`, and in `dbSize` of Status",
   },
   {
     id: "no-space-before-apply-only",
@@ -64,16 +63,16 @@ export const divergences: readonly Divergence[] = [
     section: "running",
     topic: "Defragmentation",
     etcd: "Blocks the member",
-    cairn: "Runs while the member keeps serving requests",
+    cairn: "Does not block it",
   },
   {
     id: "corruption-check-majority",
     section: "running",
     topic: "Periodic corruption check",
-    etcd: "Reports the first follower that differs from the leader as corrupt",
+    etcd: "Reports the first follower that differs from the leader",
     cairn:
       "Reports every member that differs from the majority, even the leader. If no majority agrees, it " +
-      "reports every member that differs from the leader",
+      "compares with the leader",
   },
   {
     id: "put-after-open-delete",
@@ -90,14 +89,14 @@ export const divergences: readonly Divergence[] = [
     topic: "Watches that start at an old revision",
     etcd: "A response contains up to 1,000 revisions with matching events",
     cairn:
-      "Responses are smaller and more numerous. Each response is limited to 1,000 revisions " +
-      "(matching or not), to 2,048 changes and to about 4 MiB. Its header names the last revision " +
-      "covered, so a client can resume from there",
+      "Responses are smaller and more numerous. Each is limited to 1,000 revisions (matching or not), 2,048" +
+      " changes and about 4 MiB. Its header names the last revision covered, so a client can resume from " +
+      "there",
   },
   {
     id: "watch-merged-revisions",
     section: "keys",
-    topic: "Writes that arrive faster than they can be sent to many watchers",
+    topic: "Writes that outpace their delivery to many watchers",
     etcd: "One response per revision, until a watcher falls behind",
     cairn: "A response may contain several revisions",
   },
@@ -105,7 +104,7 @@ export const divergences: readonly Divergence[] = [
     id: "watch-large-revision",
     section: "keys",
     topic: "A revision with thousands of events, or more than 4 MiB of them",
-    etcd: "Is held in memory in full",
+    etcd: "Is held in memory",
     cairn:
       "Is [streamed from disk](../internals/divergence.md#large-revisions) as the client reads it",
   },
@@ -114,7 +113,7 @@ export const divergences: readonly Divergence[] = [
     section: "keys",
     topic: "Lock or Campaign, if the caller's token becomes invalid while it waits",
     etcd: "Fails, but its key stays in the queue and holds the lock",
-    cairn: "Continues to wait, and leaves the queue if the user has lost the permission",
+    cairn: "Keeps waiting, and leaves the queue if the user has lost the permission",
   },
   {
     id: "lock-keeps-first-key",
@@ -128,14 +127,13 @@ export const divergences: readonly Divergence[] = [
     section: "keys",
     topic: "Campaign, if the candidate's lease expires or its key is deleted while it waits",
     etcd: "Succeeds once the older candidates are gone, although another candidate may be the leader",
-    cairn: "Fails with `election: session is expired`, just as Lock fails in this case",
+    cairn: "Fails with `election: session is expired`, like Lock",
   },
   {
     id: "client-port-before-ready",
     section: "clusters",
-    topic:
-      "Connections to a member that is not ready, for example because it is waiting for a quorum",
-    etcd: "Are accepted immediately, and wait until the member is ready",
+    topic: "Connections to a member that is not ready, such as one waiting for a quorum",
+    etcd: "Are accepted, and wait",
     cairn:
       "Are refused for 3 seconds, or with `--socket-reuse-port` until it is ready. Later ones wait for up to 10 seconds, " +
       "but a member that is catching up [turns gRPC away](../concepts/quorum.md#a-member-that-cannot-keep-up)",

@@ -22,14 +22,14 @@ export const fileDivergences: readonly Divergence[] = [
     section: "tools",
     topic: "`snapshot save`, `snapshot status`",
     etcd: "Do not verify the snapshot's checksum",
-    cairn: "Verify it and every page, so that a corrupt snapshot is detected before it is needed",
+    cairn: "Verify it and every page, to detect corruption early",
   },
   {
     id: "mirror-after-an-outage",
     section: "tools",
     topic: "`make-mirror`",
     etcd: "Exits when the destination is unavailable",
-    cairn: "Resumes when the destination is available again",
+    cairn: "Resumes when it returns",
   },
   {
     id: "endpoints-without-a-port",
@@ -43,7 +43,7 @@ export const fileDivergences: readonly Divergence[] = [
     section: "tools",
     topic: "`endpoint` commands with `--discovery-srv`",
     etcd: "Query the members in `--endpoints`",
-    cairn: "Query the members that the DNS records list",
+    cairn: "Query those in the DNS records",
   },
   {
     id: "password-spaces",
@@ -77,7 +77,7 @@ export const fileDivergences: readonly Divergence[] = [
     id: "leases-in-protobuf",
     section: "tools",
     topic: "`lease … -w protobuf`",
-    etcd: "Prints only the header of the response",
+    etcd: "Prints only the header",
     cairn: "Prints the whole response",
   },
   {
@@ -94,8 +94,8 @@ export const fileDivergences: readonly Divergence[] = [
     section: "latest",
     topic:
       "`etcdctl snapshot restore`, `etcdctl snapshot status`, `etcdctl defrag --data-dir`, `etcdutl backup`",
-    etcd: "The two `snapshot` commands only print help and report success. The other two commands are unknown",
-    cairn: "All four work. The three `etcdctl` commands also print the name of their replacement",
+    etcd: "The two `snapshot` commands only print help and report success. The others are unknown",
+    cairn: "All four work. The three `etcdctl` commands also name their replacement",
   },
   {
     id: "skip-verify-without-a-scheme",

@@ -34,7 +34,7 @@ export const limitDivergences: readonly Divergence[] = [
     id: "long-names",
     section: "limits",
     topic: "Length of user and role names",
-    etcd: "A name longer than 32 KiB crashes all members, and crashes them again at every start",
+    etcd: "A name longer than 32 KiB crashes all members, also at every restart",
     cairn: "32 KiB. Longer names get `etcdserver: user name is too long`",
   },
   {
@@ -43,7 +43,7 @@ export const limitDivergences: readonly Divergence[] = [
     topic: "Clients that flood a connection with resets, SETTINGS or repeated headers",
     etcd: "No limit",
     cairn:
-      "The connection is closed with ENHANCE_YOUR_CALM, and counted in `cairn_connections_ended_total`. " +
-      "A request also fails if it takes more than 5 minutes to arrive",
+      "The connection is closed with ENHANCE_YOUR_CALM, and counted in `cairn_connections_ended_total`. A " +
+      "request also fails if it takes over 5 minutes to arrive",
   },
 ];

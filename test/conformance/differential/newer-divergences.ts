@@ -42,8 +42,7 @@ export const newerDivergences: readonly Divergence[] = [
       "Removed flags, such as `--experimental-compaction-batch-limit`, `--enable-v2`, " +
       "`--v2-deprecation=not-yet`, `--discovery-fallback=proxy`; an empty `--auto-compaction-mode`",
     etcd: "The member does not start",
-    cairn:
-      "Accepted, and either mapped to their new names or ignored. The member logs what it did with each flag",
+    cairn: "Mapped to their new names or ignored, which the member logs",
   },
   {
     id: "additions-of-3.8",
@@ -86,9 +85,7 @@ export const newerDivergences: readonly Divergence[] = [
       "`--cors` with an origin that has no port, such as `https://app.example.com`, or with `*` among " +
       "other origins",
     etcd: "The member does not start",
-    cairn:
-      "Accepted. An origin that you list with its default port also matches without the port, " +
-      "as browsers send it",
+    cairn: "Accepted. An origin with its default port also matches without it, as browsers send it",
   },
   {
     id: "cors-websocket",
@@ -123,7 +120,7 @@ export const newerDivergences: readonly Divergence[] = [
     section: "latest",
     topic: "A watch over the JSON gateway at shutdown",
     etcd: "Ends with an error line, which makes lua-resty-etcd abort",
-    cairn: "Ends normally after a complete message, without an error line",
+    cairn: "Ends normally after a complete message",
   },
   {
     id: "hidden-flag-values",

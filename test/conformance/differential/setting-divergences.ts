@@ -44,7 +44,7 @@ export const settingDivergences: readonly Divergence[] = [
   {
     id: "socket-escapes",
     section: "settings",
-    topic: "`%20` and other escapes in the path of a Unix socket",
+    topic: "`%20` and other escapes in a Unix socket's path",
     etcd: "Are decoded",
     cairn: "Are part of the file name",
   },

@@ -20,8 +20,7 @@ export const tlsDivergences: readonly Divergence[] = [
     topic: "Connections to the peer port with a client-only certificate from the members' CA",
     etcd: "Are treated as members, and can read and write every key",
     cairn:
-      "Can only read `/version`, `/health` and `/members`. This restriction does not apply if " +
-      "`--peer-client-cert-file` is set",
+      "Can only read `/version`, `/health` and `/members`, unless `--peer-client-cert-file` is set",
   },
   {
     id: "tls-open-connections",
@@ -44,18 +43,18 @@ export const tlsDivergences: readonly Divergence[] = [
   {
     id: "tls-files",
     section: "tls",
-    topic: "Certificate files that become invalid or disappear while a member is running",
+    topic: "Certificate files that become invalid or disappear at runtime",
     etcd: "Nobody can connect",
-    cairn: "The member keeps using the last valid files, and logs an error",
+    cairn: "The member keeps the last valid files, and logs an error",
   },
   {
     id: "tls-refused-client",
     section: "tls",
-    topic: "Clients whose certificate is rejected",
+    topic: "Clients with a rejected certificate",
     etcd: "Usually get a TLS alert with the reason",
     cairn:
-      "Are disconnected, and the member logs the reason. Clients get a TLS alert only for a " +
-      "missing certificate or a wrong key usage",
+      "Are disconnected, and the member logs the reason. Clients get an alert only for a missing " +
+      "certificate or a wrong key usage",
   },
   {
     id: "tls-chains",
@@ -70,10 +69,10 @@ export const tlsDivergences: readonly Divergence[] = [
     id: "tls-auto",
     section: "tls",
     topic: "`--auto-tls`, `--peer-auto-tls`",
-    etcd: "Generate a P-521 key, and silently disable the verification of client certificates",
+    etcd: "Generate a P-521 key, and silently disable client certificate verification",
     cairn:
-      "Generate a P-256 key, which makes handshakes much faster, and log each flag that has no " +
-      "effect. Keys and certificates that etcd generated stay in use",
+      "Generate a P-256 key, which makes handshakes much faster, and log each flag that has no effect. " +
+      "etcd's generated keys and certificates stay in use",
   },
   {
     id: "tls-old-ciphers",
@@ -81,7 +80,7 @@ export const tlsDivergences: readonly Divergence[] = [
     topic: "`--cipher-suites`",
     etcd: "RC4 can be enabled. Builds with an old Go enable 3DES by default",
     cairn:
-      "RC4 and two other old suites are skipped with a warning. 3DES is enabled only if it is listed",
+      "RC4 and two other old suites are skipped with a warning. 3DES is enabled only if listed",
   },
   {
     id: "tls-unused-files",

@@ -17,15 +17,17 @@ const HEALTH_METHODS = new GrpcHealth(() => null).methods();
 /** Returns the gRPC paths and HTTP routes of a member that has not served an HTTP request yet. */
 export async function servedRoutes(member: MeasuredMember): Promise<string[]> {
   const routes = new Set([...METHODS, ...HEALTH_METHODS].map(({ path }) => path));
-  // The member builds its router for the first request, and adds each part with `route`.
+  // The member builds each of its routers for the first request that needs it, and adds each part with `route`.
   const { route } = Hono.prototype;
   Hono.prototype.route = function (prefix, part) {
     for (const each of part.routes) for (const name of namesOf(each)) routes.add(name);
     return route.call(this, prefix, part);
   };
-  const request = { method: "GET", path: "/version", headers: [], body: EMPTY_BYTES };
-  const exchange = member.connection.request(request);
-  await member.runUntil(() => exchange.isEnded);
+  for (const path of ["/version", "/api/page.css"]) {
+    const request = { method: "GET", path, headers: [], body: EMPTY_BYTES };
+    const exchange = member.connection.request(request);
+    await member.runUntil(() => exchange.isEnded);
+  }
   Hono.prototype.route = route;
   return [...routes];
 }
