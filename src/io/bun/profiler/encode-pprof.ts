@@ -78,7 +78,8 @@ class CodeTable {
     const name = file === undefined ? ownName : `${file}.${ownName}`;
     const key = `${url}:${lineNumber}:${name}`;
     const id = this.functions.get(key)?.id ?? this.functions.size + 1;
-    const filename = this.strings.dedup(url);
+    // The AOT executable reports its files with the root of its embedded file system.
+    const filename = this.strings.dedup(url.replace("file:///$bunfs/root/", ""));
     const startLine = lineNumber + 1;
     this.functions.set(key, { id, name: this.strings.dedup(name), filename, startLine });
     return Number(id);
