@@ -7,14 +7,11 @@ import { repositoryDirectory } from "../test/support/reference.ts";
 const dist = join(repositoryDirectory, "dist");
 
 // Otherwise builds in different folders are not identical.
-test.skipIf(cairnBinary() !== join(dist, "cairn"))(
-  "a build contains no path of the checkout",
-  () => {
-    for (const file of ["cairn", `member-thread-${Bun.version}.js`]) {
-      const contents = readFileSync(join(dist, file));
-      for (const folder of ["node_modules", "src"]) {
-        expect([file, contents.includes(join(repositoryDirectory, folder))]).toEqual([file, false]);
-      }
+test.skipIf(!cairnBinary()?.startsWith(dist))("a build contains no path of the checkout", () => {
+  for (const file of [cairnBinary(), join(dist, `member-thread-${Bun.version}.js`)]) {
+    const contents = readFileSync(file);
+    for (const folder of ["dist", "node_modules", "src"]) {
+      expect([file, contents.includes(join(repositoryDirectory, folder))]).toEqual([file, false]);
     }
-  },
-);
+  }
+});

@@ -26,5 +26,7 @@ function rootsBeside(executable: string): string[] {
     join(project!, "node_modules", "cairn-kv"),
     // The .deb and .rpm packages.
     join(directory, "..", "share", "doc", "cairn-kv"),
+    // `dist/aot` in a clone.
+    join(directory, "..", ".."),
   ];
 }

@@ -23,6 +23,7 @@ const QUICK_TESTS = [
   "test/conformance/differential",
   "test/e2e/member/platform",
   "test/e2e/member/executable",
+  "build/executable",
   // An import that the compiler has not seen fails only when it is reached.
   "credentials",
 ];

@@ -1,8 +1,6 @@
 // What depends on how the executable was compiled. `npm run test:aot` runs this with the other one.
 import { expect, test } from "bun:test";
-import { readFileSync } from "node:fs";
-import { cairnBinary, cairnCommand, isAotUnderTest } from "../../support/cairn-command.ts";
-import { repositoryDirectory } from "../../support/reference.ts";
+import { cairnCommand, isAotUnderTest } from "../../support/cairn-command.ts";
 import { startMember } from "../../support/reference-etcd.ts";
 
 test("--version and /status say whether the executable is compiled ahead of time", async () => {
@@ -16,10 +14,4 @@ test("--version and /status say whether the executable is compiled ahead of time
   } finally {
     await member.remove();
   }
-});
-
-test("the executable contains no path of the folder that it was built in", () => {
-  const contents = readFileSync(cairnBinary());
-  const paths = ["dist", "node_modules", "src"].map((name) => `${repositoryDirectory}/${name}`);
-  expect(paths.filter((path) => contents.includes(path))).toEqual([]);
 });

@@ -4,7 +4,7 @@ import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { CAIRN_VERSION } from "../../../src/base/version.ts";
 import { FLAGS } from "../../../src/member/settings/index.ts";
-import { cairnBinary } from "../../support/cairn-command.ts";
+import { cairnBinary, isAotUnderTest } from "../../support/cairn-command.ts";
 import { WAIT_MS } from "../../support/limits.ts";
 import { repositoryDirectory } from "../../support/reference.ts";
 import { memberFlags, removeServerDirectories, start } from "../../support/server-process.ts";
@@ -66,7 +66,7 @@ test("etcd's names keep their usage texts", async () => {
   expect((await run("etcdctl --help")).stdout).not.toContain("Examples:");
 });
 
-test.skipIf(process.env.CAIRN_BINARY)(
+test.skipIf(process.env.CAIRN_BINARY && !isAotUnderTest)(
   "the help names the manual by a path that exists",
   async () => {
     const [, path] = /starts at (.*)\.$/m.exec((await run("cairn --help")).stdout);
