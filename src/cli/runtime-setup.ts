@@ -82,12 +82,3 @@ export function setUpRuntime(): void {
     // The member works without these settings, only slower.
   }
 }
-
-/**
- * Raises the JIT compiler's thresholds by a factor that halves every two seconds. A new member would otherwise compile
- * most of its code at once, and take the CPU from its serving thread just when a rolling restart depends on it.
- */
-export function spreadCompilation(factor: number = 64): void {
-  Bun.unsafe.setJITPolicy(factor);
-  if (factor > 1) setTimeout(spreadCompilation, 2000, factor / 2).unref();
-}
