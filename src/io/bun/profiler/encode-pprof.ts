@@ -79,7 +79,7 @@ class CodeTable {
     const key = `${url}:${lineNumber}:${name}`;
     const id = this.functions.get(key)?.id ?? this.functions.size + 1;
     // The AOT executable reports its files with the root of its embedded file system.
-    const filename = this.strings.dedup(url.replace("file:///$bunfs/root/", ""));
+    const filename = this.strings.dedup(url.replace(/^file:\/\/\/\$bunfs\/\w+\//, ""));
     const startLine = lineNumber + 1;
     this.functions.set(key, { id, name: this.strings.dedup(name), filename, startLine });
     return Number(id);
