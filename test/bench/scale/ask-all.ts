@@ -23,6 +23,8 @@ export interface Asked {
 
 const MESSAGE_HEAD_BYTES = 5;
 const RESOURCE_EXHAUSTED = 8;
+/** A write gets this message, with the code UNKNOWN, while too many entries wait to be applied. */
+const TOO_MANY_REQUESTS = "etcdserver: too many requests";
 
 /** Counts the messages of a stream, of which it keeps no byte. */
 class MessageCounter {
@@ -84,7 +86,8 @@ export function askAll(
       },
       onAnswer(connection, slot, code, message) {
         underWay--;
-        if (code === RESOURCE_EXHAUSTED && mayRefuse) refusedCount++;
+        const isRefusal = code === RESOURCE_EXHAUSTED || message === TOO_MANY_REQUESTS;
+        if (isRefusal && mayRefuse) refusedCount++;
         else if (code !== 0) {
           reject(new Error(`${method}: ${message} (${code})`));
           return;
