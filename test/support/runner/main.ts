@@ -14,6 +14,9 @@ import { repositoryDirectory } from "../reference.ts";
 import { skipReason } from "./intended-skips.ts";
 import { findTestFiles, PHASES } from "./phases.ts";
 import { parseReport, type TestResult } from "./report.ts";
+import { isSlow } from "./slow-files.ts";
+
+const SELECTING_FLAG = /^(-t|--test-name-pattern|--changed)/;
 
 const args = process.argv.slice(2);
 const isComplete = args.includes("--complete");
@@ -74,9 +77,12 @@ async function runFiles(phase: string, files: readonly string[]): Promise<void> 
   if (existsSync(report)) results.push(...parseReport(readFileSync(report, "utf8")));
 }
 
-const [deterministic, processes] = PHASES.map((phase) =>
+const found = PHASES.map((phase) =>
   phase === (onlyPhase ?? phase) ? findTestFiles(repositoryDirectory, phase, filters) : [],
 );
+const isSelection = filters.length > 0 || bunFlags.some((flag) => SELECTING_FLAG.test(flag));
+const omitted = new Set(isQuick && !isSelection ? found.flat().filter(isSlow) : []);
+const [deterministic, processes] = found.map((files) => files.filter((file) => !omitted.has(file)));
 const isBuilt = processes.length > 0 && bun("build/compile.ts");
 if (deterministic.length > 0) await runFiles("deterministic", deterministic);
 if (await isBuilt) await runFiles("processes", processes);
@@ -94,6 +100,9 @@ for (const result of results) {
     } else console.log(`skipped on purpose: ${title} (${reason})`);
   }
   counts[outcome]++;
+}
+if (omitted.size > 0) {
+  console.log(`${omitted.size} slow files were left out; name their paths, or set CAIRN_SHARE=1`);
 }
 if (results.length === 0) console.log("failed: no test was found");
 if (counts.failed > 0 || results.length === 0) process.exitCode = 1;

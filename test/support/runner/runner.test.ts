@@ -1,11 +1,12 @@
 import { expect, test } from "bun:test";
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { repositoryDirectory } from "../reference.ts";
 import { skipReason } from "./intended-skips.ts";
 import { findTestFiles, PHASES } from "./phases.ts";
 import { parseReport } from "./report.ts";
+import { SLOW_PATHS } from "./slow-files.ts";
 
 test.each([
   ["src/raft/random-cluster.test.ts", "deterministic"],
@@ -17,6 +18,10 @@ test.each([
 ])("%s runs only in the phase %s", (file, expected) => {
   const isIn = (phase) => findTestFiles(repositoryDirectory, phase, [file]).includes(file);
   expect(PHASES.filter(isIn)).toEqual([expected]);
+});
+
+test("every slow path exists", () => {
+  expect(SLOW_PATHS.filter((path) => !existsSync(join(repositoryDirectory, path)))).toEqual([]);
 });
 
 test("the report of bun test gives the outcome of each test", () => {
