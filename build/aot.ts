@@ -73,7 +73,7 @@ export async function compileAot(
 }
 
 /** These are all the differences from the source of the default executable. They keep the line numbers. */
-function sourceChanges(crcModule: string): Bun.BunPlugin {
+export function sourceChanges(crcModule: string): Bun.BunPlugin {
   const changes: Record<string, Record<string, string>> = {
     "src/base/version.ts": { "IS_AOT: boolean = false": "IS_AOT: boolean = true" },
     // The compiler follows only imports with a constant name.
@@ -85,13 +85,16 @@ function sourceChanges(crcModule: string): Bun.BunPlugin {
     },
     // Only an imported WebAssembly file is compiled. The interpreter would be 30 times slower.
     "src/base/crc32c-fold.ts": {
-      "export class Folder": `import { readFileSync } from "node:fs"; import path from ${JSON.stringify(crcModule)} with { type: "file" }; export class Folder`,
+      "export class Folder":
+        'import { readFileSync } from "node:fs"; import path from "./crc32c.wasm" with { type: "file" }; export class Folder',
       "Module(assemble())": "Module(readFileSync(path))",
     },
   };
   return {
     name: "aot",
     setup(build: Bun.PluginBuilder): void {
+      // The executable records columns, so a real path in the source would make it depend on the checkout's folder.
+      build.onResolve({ filter: /^\.\/crc32c\.wasm$/ }, () => ({ path: crcModule }));
       // cairn uses none of pino's transports. They load code from the disk, for which Bun would embed the checkout's path.
       build.onLoad({ filter: /\/node_modules\/pino\/lib\/transport\.js$/ }, () => ({
         contents: "module.exports = null;",
