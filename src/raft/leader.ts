@@ -227,11 +227,16 @@ export function transferLeadership(core: RaftCore, leader: Leader, target: bigin
  * an ordinary election follows. This member has the longest log and would win that one, so it only votes for a while.
  */
 export function resign(core: RaftCore, successor: bigint): void {
-  const { id: from, term, ticks, options } = core;
+  const { id: from, term } = core;
   core.becomeFollower(term, 0n);
-  core.campaignsDeferredUntilTick = ticks + RESIGNED_ELECTIONS * options.electionTimeoutTicks;
+  deferCampaigns(core);
   if (isVoter(core.configuration, successor))
     core.send({ kind: "timeout-now", from, to: successor, term });
+}
+
+export function deferCampaigns(core: RaftCore): void {
+  const { ticks, options } = core;
+  core.campaignsDeferredUntilTick = ticks + RESIGNED_ELECTIONS * options.electionTimeoutTicks;
 }
 
 /** Counts the entries that the member's own disk has now. */

@@ -16,6 +16,7 @@ import { flushFollower } from "./follower.ts";
 import { ForwardedProposals } from "./forwarded-proposals.ts";
 import {
   configurationChanged,
+  deferCampaigns,
   flushLeader,
   isLeaseValid,
   memberUnreachable,
@@ -135,6 +136,11 @@ export class RaftMember {
   /** Gives up the leadership without replicating anything further. `successor` may be 0n. */
   resign(successor: bigint): void {
     if (this.#core.role.kind === "leader") resign(this.#core, successor);
+  }
+
+  /** Leaves the next election to the others, as a leader that has resigned does. */
+  deferCampaigns(): void {
+    deferCampaigns(this.#core);
   }
 
   /** Stops following the leader, so that others may be elected at once. Refused with lease reads. */

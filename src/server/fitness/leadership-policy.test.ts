@@ -32,7 +32,7 @@ function setup(given) {
     timeouts: { electionTimeoutMs: 1000, requestTimeoutMs: 7000 },
     meter,
     links: { advance: () => facts.handover ?? null },
-    reports: { of: (id) => facts.reports[id] },
+    reports: { of: (id) => facts.reports[id], send() {} },
     disks: {
       isFullBesideQuorum: () => facts.full.includes(1),
       lacksRoom: (id) => facts.full.includes(Number(id)),

@@ -15,6 +15,8 @@ export class LinkTest {
   /** This leader's latest test, with the number of symptoms that have lasted since. */
   #latest = { startMs: Number.NEGATIVE_INFINITY, symptomCount: 0, repeats: 0 };
   #hasProbed = false;
+  /** The rate that passes this member's latest probe, or -1 once it has deferred a campaign for that result. */
+  #neededRate = -1;
 
   constructor(parts: ProgressReportsParts, reports: ProgressReports) {
     this.#parts = { ...parts, reports };
@@ -26,7 +28,13 @@ export class LinkTest {
     if (!node.isLeader()) {
       this.#latest.startMs = Number.NEGATIVE_INFINITY;
       meter.test.probeBytes = 0;
-      const { testId = 0, probeBytes = 0 } = reports.of(node.leader()) ?? {};
+      const { testId = 0, probeBytes = 0, sinceHandoverMs = 0 } = reports.of(node.leader()) ?? {};
+      // The successor hears of a resignation late, over a bad link, and a voter near the leader would be elected first.
+      const hasResigned = testId > 0 && sinceHandoverMs < timeouts.electionTimeoutMs;
+      if (hasResigned && meter.test.exchangeRate < this.#neededRate) {
+        this.#neededRate = -1;
+        node.raft.deferCampaigns();
+      }
       if (!(probeBytes > 0) || testId === meter.test.testId) return null;
       meter.test = { testId, probeBytes: 0, sendRate: -1, exchangeRate: -1 };
       this.#probe(probeBytes);
@@ -65,6 +73,7 @@ export class LinkTest {
       [test.sendRate, test.exchangeRate] = [rateOf("sendRate"), rateOf("exchangeRate")];
     };
     this.#hasProbed = true;
+    this.#neededRate = bytes / timeoutMs;
     for (const peer of peers) transport.probeRates?.(peer, { bytes, timeoutMs, done });
   }
 }

@@ -66,12 +66,18 @@ export class ProgressReports {
 
   /** A follower tells the leader of its failing writes. A leader that knows of any, or misses a voter, asks all. */
   tick(): void {
-    const { node, transport, clock, timeouts, meter } = this.#parts;
-    const [own, { electionTimeoutMs }] = [meter.report(), timeouts];
+    const { node, clock, meter } = this.#parts;
+    const own = meter.report();
     const isFailing = [own, ...(node.isLeader() ? this.all() : [])].some(hasFailingWrites);
     const isDue = clock.monotonicMs() >= this.#nextMs && (isFailing || meter.silentCount > 0);
     // Writes are waiting for a test, so its start and its results are sent at once.
     if (!isDue && own.testId === this.#sent.testId && own.sendRate === this.#sent.sendRate) return;
+    this.send();
+  }
+
+  send(): void {
+    const { node, transport, clock, timeouts, meter } = this.#parts;
+    const [own, { electionTimeoutMs }] = [meter.report(), timeouts];
     this.#sent = own;
     this.#nextMs = clock.monotonicMs() + INTERVAL_ELECTIONS * electionTimeoutMs;
     const body = encode(own);

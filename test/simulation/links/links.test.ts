@@ -121,6 +121,19 @@ longTest("an entry that no link carries is discarded, so that small writes conti
   expect([cluster.elections.length, failingSince(cluster, 12)]).toEqual([1, []]);
 });
 
+longTest("the small site yields even if the successor is never asked to campaign", () => {
+  const firstLeaders = ["mm", "nn", "m.", "n."].flatMap((link) =>
+    [1, 2, 3].map((seed) => {
+      const cluster = started(betweenSites("00111", [link]), 20_000, { seed, narrowRate: 4 });
+      const { raft } = cluster.hosts[0].member.node;
+      raft.resign = raft.resign.bind(raft, 0n);
+      cluster.run(20);
+      return `${link} ${seed}: ${cluster.elections[0]?.leader}`;
+    }),
+  );
+  expect(firstLeaders.filter((each) => !/[234]$/.test(each))).toEqual([]);
+});
+
 longTest("followers that pause in turns cause no election", () => {
   const cluster = started(everywhere(3, "."), 4000);
   for (const turn of upTo(6)) {

@@ -39,6 +39,7 @@ function exchangeOldReports({ node, parts, options }): void {
   reports.of = (voter) =>
     clock.monotonicMs() < received.get(voter)?.untilMs ? received.get(voter).report : undefined;
   let nextMs = 0;
+  reports.send = () => {};
   reports.tick = () => {
     const known = [meter.report(), ...(node.isLeader() ? reports.all() : [])];
     const isFailing = known.some((each) => each.stalledMs > 0 || each.losingMs > 0);
