@@ -55,8 +55,10 @@ async function runFiles(phase: string, files: readonly string[]): Promise<void> 
   const estimates = files.map((file) => [file, /^test\/(simulation|soak)\//.test(file) ? 1000 : 1]);
   writeFileSync(timings, JSON.stringify({ version: 1, files: Object.fromEntries(estimates) }));
   const isDeterministic = phase === "deterministic";
-  // A spare worker uses the time in which tests wait. Long tests of processes need their cores for real timeouts.
-  const workerCount = availableParallelism() + (isDeterministic || isQuick ? 1 : 0);
+  // A spare worker uses the time in which tests wait. Long tests of processes need their cores for real timeouts,
+  // and quick deterministic tests would spend more on that worker's warm-up than they gain.
+  const hasSpareWorker = isDeterministic ? !isQuick : isQuick;
+  const workerCount = availableParallelism() + (hasSpareWorker ? 1 : 0);
   await bun(
     "test",
     "--env-file=test/support/runtime.env",

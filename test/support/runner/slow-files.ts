@@ -1,13 +1,18 @@
 /**
- * Test files and folders that take more than about three seconds even without their long tests. A quick run of the whole
+ * Test files and folders that take several seconds even without their long tests. A quick run of the whole
  * suite leaves them out. One test of each kind stays off this list however slow it is, such as the main simulator.
  */
 export const SLOW_PATHS: readonly string[] = [
+  "src/archive/catalog/copies.test.ts",
   "src/archive/catalog/periods.test.ts",
+  "src/archive/guarantees.test.ts",
+  "src/archive/restore/damage.test.ts",
   "src/cli/absurd-arguments.test.ts",
   "src/cli/bench/bench.test.ts",
   "src/cli/bench/kubernetes/kubernetes.test.ts",
+  "src/cli/ctl/doctor/doctor-command.test.ts",
   "src/cli/ctl/member-replace.test.ts",
+  "src/client/public/availability.test.ts",
   "src/client/recipes/lease-keeper.test.ts",
   "src/http/listener/budget.test.ts",
   "src/http/rest/audit.test.ts",
@@ -29,14 +34,18 @@ export const SLOW_PATHS: readonly string[] = [
   "src/state/machine/sliced-apply.test.ts",
   "src/storage/offline/repair/repair.test.ts",
   "src/storage/start/take-over.test.ts",
+  "test/e2e/archive/object-stores.test.ts",
+  "test/e2e/archive/restore-command.test.ts",
   "test/e2e/client/clients.test.ts",
   "test/e2e/client/embedded-archive.test.ts",
+  "test/e2e/client/embedded.test.ts",
   "test/e2e/cluster/discovery.test.ts",
   "test/e2e/cluster/names.test.ts",
   "test/e2e/deploy/deploy.test.ts",
   "test/e2e/deploy/installer.test.ts",
   "test/e2e/member/platform.test.ts",
   "test/e2e/member/process.test.ts",
+  "test/e2e/member/program-names.test.ts",
   "test/e2e/member/reused-buffers.test.ts",
   "test/e2e/member/server-run.test.ts",
   "test/e2e/migration/released.test.ts",
@@ -47,6 +56,8 @@ export const SLOW_PATHS: readonly string[] = [
   "test/simulation/disk/",
   "test/simulation/enumeration/",
   "test/simulation/failover.test.ts",
+  "test/simulation/giving-way.test.ts",
+  "test/simulation/held-calls.test.ts",
   "test/simulation/leader-kills.test.ts",
   "test/simulation/lifecycle/",
   "test/simulation/managed/",
