@@ -62,16 +62,22 @@ export class CloudStandIn {
   directHttpsRequests = 0;
   /** Number of the next connections that are reset. */
   resets = 0;
-  #tunnelPorts = new Set();
 
   static async start() {
     const cloud = new CloudStandIn();
     const authority = await makeAuthority();
     const { cert, key } = await authority.issue("server");
-    const fetch = (request, server) => cloud.#respond(request, server);
+    const fetch = (request) => cloud.#respond(request);
+    const fetchDirect = (request) => {
+      cloud.directHttpsRequests++;
+      return fetch(request);
+    };
+    const tls = { cert, key };
     const http = Bun.serve({ hostname: "127.0.0.1", port: 0, fetch });
-    const https = Bun.serve({ hostname: "127.0.0.1", port: 0, fetch, tls: { cert, key } });
-    const proxy = createServer((socket) => cloud.#tunnel(socket, https.port));
+    const https = Bun.serve({ hostname: "127.0.0.1", port: 0, fetch: fetchDirect, tls });
+    // Tunnels end at a server of their own. A source port cannot identify them, because the kernel reuses ports.
+    const tunneled = Bun.serve({ hostname: "127.0.0.1", port: 0, fetch, tls });
+    const proxy = createServer((socket) => cloud.#tunnel(socket, tunneled.port));
     await new Promise((resolve) => proxy.listen(0, "127.0.0.1", resolve));
     const relay = createServer((socket) => cloud.#relay(socket, http.port));
     await new Promise((resolve) => relay.listen(0, "127.0.0.1", resolve));
@@ -80,7 +86,14 @@ export class CloudStandIn {
       httpUrl: `http://127.0.0.1:${relay.address().port}`,
       httpsUrl: https.url.origin,
       proxyUrl: `http://127.0.0.1:${proxy.address().port}`,
-      stop: () => Promise.all([http.stop(true), https.stop(true), proxy.close(), relay.close()]),
+      stop: () =>
+        Promise.all([
+          http.stop(true),
+          https.stop(true),
+          tunneled.stop(true),
+          proxy.close(),
+          relay.close(),
+        ]),
     });
   }
 
@@ -93,11 +106,8 @@ export class CloudStandIn {
     this.resets = 0;
   }
 
-  async #respond(request, server) {
+  async #respond(request) {
     const url = new URL(request.url);
-    if (url.protocol === "https:" && !this.#tunnelPorts.has(server.requestIP(request).port)) {
-      this.directHttpsRequests++;
-    }
     const seen = {
       path: url.pathname,
       query: Object.fromEntries(url.searchParams),
@@ -138,7 +148,6 @@ export class CloudStandIn {
         return;
       }
       const upstream = connect(port, "127.0.0.1", () => {
-        this.#tunnelPorts.add(upstream.localPort);
         socket.write("HTTP/1.1 200 OK\r\n\r\n");
         if (this.resets-- > 0) socket.once("data", () => socket.resetAndDestroy());
         else socket.pipe(upstream).pipe(socket);

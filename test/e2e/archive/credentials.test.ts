@@ -340,7 +340,8 @@ function testCredentials() {
   const KEYS = { AWS_ACCESS_KEY_ID: "a", AWS_SECRET_ACCESS_KEY: "b" };
 
   test("NO_PROXY exempts the store from the proxy", async () => {
-    await list("s3://bucket", { ...KEYS, NO_PROXY: "127.0.0.1" });
+    const stderr = await list("s3://bucket", { ...KEYS, NO_PROXY: "127.0.0.1" });
+    expect(stderr).toContain("no archive was found");
     expect(cloud.proxied).toEqual([]);
     expect(cloud.directHttpsRequests).toBeGreaterThan(0);
   });
