@@ -27,6 +27,8 @@ const CLUSTER = [
 const run = (program, ...words) =>
   runProgram({ cmd: [...cairnCommand(program), ...words], limitMs: WAIT_MS });
 
+const expectSuccess = ({ code, stderr }) => expect(code, stderr).toBe(0);
+
 async function startMember(...more: string[]) {
   const flags = await memberFlags();
   const url = flags.find((flag) => flag.startsWith("--listen-client"))!.split("=")[1]!;
@@ -248,7 +250,8 @@ concurrentLongTest(
     const writeTimeline = async (name: string): Promise<string> => {
       const instance = await startMember(`--archive=${archive}`, `--data-dir=${place}/${name}`);
       await instance.put(name);
-      await instance.stop();
+      // Only a clean stop records the exact revision.
+      expect(await instance.stop(), instance.member.log()).toMatchObject({ signal: "SIGTERM" });
       const timeline = readdirSync(`${place}/archive/timelines`).find((each) => !known.has(each))!;
       known.add(timeline);
       return timeline;
@@ -265,11 +268,11 @@ concurrentLongTest(
     const promote = (timeline: string) =>
       run("archive", "promote", archive, `--timeline=${timeline}`);
     const original = await writeTimeline("original");
-    await restore("low", "--initial-cluster-token=low", "--keep-revision");
-    await restore("high", "--initial-cluster-token=high");
+    await restore("low", "--initial-cluster-token=low", "--keep-revision").then(expectSuccess);
+    await restore("high", "--initial-cluster-token=high").then(expectSuccess);
     const [low, high] = [await writeTimeline("low"), await writeTimeline("high")];
     expect((await promote(high)).stderr).toBe("");
-    await promote(original);
+    await promote(original).then(expectSuccess);
     expect((await promote(low)).stderr).toContain(
       `clients of ${high} have seen revision 1000000003`,
     );
