@@ -51,7 +51,8 @@ export class RollingUpgrade {
   ): Promise<RollingUpgrade> {
     const cluster = await ClusterProcesses.start({ command, size: 3, flags });
     const endpoints = cluster.members.map(({ endpoint }) => endpoint);
-    const options = { clock: new BunClock(), endpoints };
+    // The dial timeout also limits a login.
+    const options = { clock: new BunClock(), endpoints, dialTimeoutMs: WAIT_MS };
     const hasUsers = await addRoot(new Client(options));
     const user = hasUsers ? { user: ROOT.name, password: ROOT.password } : {};
     const client = new Client({ ...options, ...user });

@@ -27,7 +27,8 @@ for (const commit of RELEASES) {
     ? " (skipped: the commit is not in this clone; run git fetch --unshallow)"
     : "";
   const released = hasLongTests ? releasedProgram(commit) : null;
-  test.concurrent.skipIf(released === null)(
+  // The writes have a fixed rate, so concurrent clusters would starve each other of CPU time.
+  test.skipIf(released === null)(
     `a cluster of ${commit} is upgraded while it is written to${why}`,
     async () => {
       const older = [released, "server"];
