@@ -24,7 +24,7 @@ spec:
       # A watch ends after an hour, and clients begin it again.
       timeoutSeconds: 3600
       containers:
-        - image: REGION-docker.pkg.dev/PROJECT/cairn/cairn:v0.9.0
+        - image: REGION-docker.pkg.dev/PROJECT/cairn/cairn:v0.10.0
           command:
             - etcd
             - --in-memory

@@ -75,6 +75,7 @@ const RELEASES = [
   ...[
     ["26d8b79", "compaction"],
     ["898b424", "compaction", "close", "transaction"],
+    ["b425577", "compaction", "close", "transaction"],
   ].map(([commit, ...tests]) => ({
     commit,
     entryPoints: ["index.ts"],
