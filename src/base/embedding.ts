@@ -20,16 +20,6 @@ export const MEMBER_SCRIPT_KEY = `cairn-kv.member-script.${CAIRN_VERSION}`;
  */
 export type Embedding = "started" | "private" | "opened" | "shared";
 
-/** Returns whether no client waits for the member while it is stopped, so that this time can count against leases. */
-export function endsWithClients(embedding: Embedding | undefined): boolean {
-  return embedding === "private" || isOpened(embedding);
-}
-
-/** Returns whether the member belongs to `open`, whose user does not know that there is one. */
-export function isOpened(embedding: Embedding | undefined): boolean {
-  return embedding === "opened" || embedding === "shared";
-}
-
 /** Environment variable that passes the `Embedding` to a member's process. */
 export const EMBEDDING_VARIABLE = "CAIRN_EMBEDDING";
 
@@ -92,15 +82,6 @@ export const CONTROL_LINES = {
   /** From a program. The member closes the connection, after it has stopped if that was the last program. */
   close: "close",
 } as const;
-
-/**
- * File in a data directory with the URL of its latest shared member. It is never emptied or removed, because tools take
- * an empty address for their default, which may be another store.
- */
-export const ENDPOINT_FILE = "member/endpoint";
-
-/** While a member runs only for `cairn ctl`, it publishes its URL with this suffix, at which nothing listens. */
-export const TOOL_SUFFIX = "-for-ctl";
 
 /** Empty file in a data directory that once had an archive, which says that its latest owner ran without one. */
 export const ARCHIVE_OMITTED_FILE = "archive-omitted";

@@ -27,6 +27,15 @@ export function dataDirectoryOf(databasePath: string): string | null {
   return match && (match[1] ?? ".");
 }
 
+/**
+ * File in a data directory with the URL of its latest shared member. It is never emptied or removed, because tools take
+ * an empty address for their default, which may be another store.
+ */
+export const ENDPOINT_FILE = "member/endpoint";
+
+/** While a member runs only for `cairn ctl`, it publishes its URL with this suffix, at which nothing listens. */
+export const TOOL_SUFFIX = "-for-ctl";
+
 /** Record of the process that is using the data directory, relative to that directory. */
 export const OWNER_FILE = "member/owner";
 

@@ -1,4 +1,3 @@
-export type { ArchiveHost } from "./archive/archive-member.ts";
 export { FENCE_ALARMS } from "./archive/lift-fence.ts";
 export { recordArchiveUse } from "./archive/outdated-archive.ts";
 export { startProblems } from "./check-start.ts";

@@ -10,6 +10,7 @@ import type { RemoteCluster } from "../storage/index.ts";
 import type { OpenedArchive } from "./archive/open-archive.ts";
 import type { MemberListener } from "./network/listeners.ts";
 import type { PeerSide } from "./network/peer-side.ts";
+import type { Policy } from "./policy.ts";
 import type { Ending, RunningParts } from "./running-member.ts";
 import type { Entrance } from "./self-managed/enter-cluster.ts";
 import type { PeerFinder, SurveyRequest } from "./self-managed/survey.ts";
@@ -33,6 +34,7 @@ export interface StandInRequest {
 
 export interface StartRequest {
   readonly config: Config;
+  readonly policy: Policy;
   /** Why the previous member of this process ended; null for the first one. */
   readonly previous: Ending["kind"] | null;
   readonly onRemoved: () => void;

@@ -67,8 +67,10 @@ export interface MemberHost {
    * wait there are served once the member is ready.
    */
   readonly sockets?: readonly number[];
-  /** Set if the member belongs to a program, and so has no operator. */
+  /** Set if the member belongs to a program. Only `policyOf` reads it. */
   readonly embedding?: Embedding | undefined;
+  /** Resolves at the program's first call. It is set if a member without data must not take over before that. */
+  readonly firstCall?: (() => Promise<void>) | undefined;
   /** Whether the program has outlived an earlier member. */
   readonly isRestart?: boolean;
   /** See `MemberOptions`. */

@@ -1,6 +1,5 @@
 /** The steps of one start, which `supervisor.ts` runs in order: the plan, storage, log, services and listeners. */
 import { byteSizeText } from "../base/byte-size.ts";
-import { endsWithClients, isOpened } from "../base/embedding.ts";
 import { memberPaths } from "../base/member-paths.ts";
 import type { RootLogger } from "../io/bun/log/index.ts";
 import { type DiskError, isNoSpace } from "../io/index.ts";
@@ -16,6 +15,7 @@ import { PlannedStart } from "./data/follow-plan.ts";
 import { recordRun } from "./data/record-run.ts";
 import type { MemberListener } from "./network/listeners.ts";
 import type { Environment } from "./platform.ts";
+import type { Policy } from "./policy.ts";
 import { fenceTimeline } from "./recovery/fence-timeline.ts";
 import type { AcceptedRecovery } from "./recovery/watch-requests.ts";
 import { type MemberHost, RunningMember } from "./running-member.ts";
@@ -36,6 +36,7 @@ const CATCH_UP_ELECTIONS = 3;
 /** A start whose settings are checked. */
 export interface Start extends Environment {
   readonly host: MemberHost;
+  readonly policy: Policy;
   /** Null without --self-managed. */
   readonly managed: ManagedStart | null;
   /** Null without --archive, and for a follower of etcd. */
@@ -49,6 +50,7 @@ export interface Start extends Environment {
 export async function prepareStart(
   environment: Environment,
   host: MemberHost,
+  policy: Policy,
   recovery: AcceptedRecovery | undefined,
 ): Promise<Start> {
   const { log } = host;
@@ -57,16 +59,14 @@ export async function prepareStart(
     surveys &&
     new (await import("./self-managed/managed-start.ts")).ManagedStart(config, host, surveys);
   const paths = memberPaths(plain.dataDirectory, plain.walDirectory);
-  const awaitsWatchers = host.isRestart === true || !endsWithClients(host.embedding);
   const guarded = {
     ...plain,
+    ...policy.options,
     onDiskFailure: (error: DiskError): void => {
       host.fail(error);
       // The process survives a lack of space, but the code that is on the stack must not continue.
       if (isNoSpace(error)) throw error;
     },
-    embedding: host.embedding,
-    awaitsWatchers,
     pendingHistoryMs: host.pendingHistoryMs,
   };
   const options = managed?.manage(guarded) ?? guarded;
@@ -76,7 +76,7 @@ export async function prepareStart(
   if (config.archive === "") warnIfArchiveIsOmitted(options);
   const archiving =
     config.archive === "" || isFollower ? null : await import("./archive/archive-member.ts");
-  const archive = archiving && new archiving.MemberArchive(environment, options, host);
+  const archive = archiving && new archiving.MemberArchive(environment, options, host, policy);
   const wasFollower = !isFollower && readMarkers(config["data-dir"], options.disk).followsEtcd;
   const planned = new PlannedStart(options, {
     followerDirectory: wasFollower ? config["data-dir"] : undefined,
@@ -90,9 +90,10 @@ export async function prepareStart(
     beforeConversion: peers.beforeTakeover,
     openEntrance: () => managed!.openEntrance(guarded, () => archive?.open()),
     closeEntrance: () => managed?.closeEntrance(),
+    firstCall: host.firstCall,
     openArchive: () => archive?.beginTakeover(),
   });
-  return { ...environment, host, options, managed, archive, planned, wasFollower };
+  return { ...environment, host, policy, options, managed, archive, planned, wasFollower };
 }
 
 /** Starts an opened member. Returns true when it serves clients or was replaced, and false if it is stopping. */
@@ -131,7 +132,7 @@ export async function serve(start: Start, running: RunningMember): Promise<boole
 
 /** Returns false if another instance replaces the member first. It must still respond to probes then. */
 function becomeReady(
-  { host, peers, managed, options, wasFollower }: Start,
+  { host, policy, peers, managed, options, wasFollower }: Start,
   running: RunningMember,
 ): Promise<boolean> {
   const { member, archive } = running;
@@ -143,8 +144,8 @@ function becomeReady(
       clearMarker(options.dataDirectory, "followsEtcd", options.disk);
     }
     await archive?.begin();
-    if (isOpened(host.embedding) && !options.isInMemory) await recordRun(member);
-    if (endsWithClients(host.embedding)) await continueLeases(running, host.isRestart === true);
+    if (policy.recordsRuns) await recordRun(member);
+    if (policy.leasesRunWhileStopped) await continueLeases(running, host.isRestart === true);
     await managed?.admit();
     return true;
   };
@@ -153,13 +154,13 @@ function becomeReady(
 
 /** Builds a member on its open files, and its listeners. Nothing runs yet. */
 export function openMember(
-  { config, host, peers, managed, createListeners }: Start,
+  { config, host, policy, peers, managed, createListeners }: Start,
   options: MemberOptions,
   files: OpenedFiles,
 ): RunningMember {
   const { log } = host;
   const member = new Member(options, files);
-  if (host.embedding !== undefined) rejectWithoutPeers(config, member);
+  if (!policy.hasOperator) rejectWithoutPeers(config, member);
   log.info("bootstrap successfully");
   sayFreeSpace(config["bootstrap-defrag-threshold-megabytes"], member.edge, log);
   const { listeners, tracing } = createListeners(member, {

@@ -13,6 +13,7 @@ import type { PlannedStart } from "./data/follow-plan.ts";
 import { NO_REPAIRS, SelfRepair } from "./data/self-repair.ts";
 import { SpaceWait } from "./data/space-wait.ts";
 import type { Platform } from "./platform.ts";
+import { type Policy, policyOf } from "./policy.ts";
 import { attachRecovery } from "./recovery/attach-recovery.ts";
 import { RecoveryFiles } from "./recovery/recovery-files.ts";
 import type { AcceptedRecovery } from "./recovery/watch-requests.ts";
@@ -28,6 +29,7 @@ import { EARLY_OPENING_MS, openMember, prepareStart, type Start, serve } from ".
 
 /** One pass of the loop, with everything that it has opened. Only `release` closes what outlives its member. */
 interface Pass {
+  readonly policy: Policy;
   /** Null until the settings have been checked. */
   files: FencedDisk | null;
   audit: MemberOptions["audit"];
@@ -98,7 +100,9 @@ export class Supervisor {
 
   /** Runs one member. If it is refused disk space at any point, this waits until another one may start. */
   async #runPass(config: Config, previous: Ending["kind"] | null): Promise<Ending["kind"]> {
+    const isRestart = this.#host.isRestart === true || this.#hasServed;
     const pass: Pass = {
+      policy: policyOf(config, { ...this.#host, isRestart }),
       files: null,
       audit: null,
       isSilenced: false,
@@ -110,11 +114,7 @@ export class Supervisor {
       isNoSpace(error) && !config["in-memory"];
     const fail = (error: Error): void =>
       isSurvivable(error) ? this.#abandon(pass, error) : this.#host.fail(error);
-    const host = {
-      ...this.#host,
-      fail,
-      isRestart: this.#host.isRestart === true || this.#hasServed,
-    };
+    const host = { ...this.#host, fail, isRestart };
     try {
       const ending = await this.#runOnce(config, previous, host, pass);
       if (pass.refusal === null) return ending;
@@ -125,7 +125,7 @@ export class Supervisor {
       if (pass.refusal === null) await release(pass);
     }
     // A program is told at once that its member cannot start.
-    if (this.#host.embedding !== undefined && !this.#hasServed) throw pass.refusal;
+    if (!pass.policy.hasOperator && !this.#hasServed) throw pass.refusal;
     const stop = new AbortController();
     const waited = this.#awaitSpace(config, pass, stop.signal);
     if (this.#isStopRequested()) stop.abort();
@@ -194,13 +194,19 @@ export class Supervisor {
   ): Promise<Ending["kind"]> {
     const locks = this.#locks;
     const onRemoved = (): void => this.#latest!.onRemoved();
-    const environment = await this.#platform.prepare({ config, previous, onRemoved });
+    const { policy } = pass;
+    const environment = await this.#platform.prepare({ config, policy, previous, onRemoved });
     const plain = environment.options;
     const paths = memberPaths(plain.dataDirectory, plain.walDirectory);
     pass.files = new FencedDisk(locks.guard(plain.disk, paths));
     pass.audit = plain.audit;
     const fenced = { ...plain, disk: pass.files.disk, clock: clockOf(pass, plain.clock) };
-    const start = await prepareStart({ ...environment, options: fenced }, host, this.#recovery);
+    const start = await prepareStart(
+      { ...environment, options: fenced },
+      host,
+      policy,
+      this.#recovery,
+    );
     const { options, peers, managed } = start;
     this.#memory = options.memory;
     // A member in memory would lose its log with the restart.
@@ -264,7 +270,7 @@ export class Supervisor {
       running = openMember(start, memberOptions, openFiles(memberOptions, opening.hasLog));
     } catch (error) {
       const recovered = recover(planned, error, repair);
-      if (isCorruption(error) && host.embedding === undefined)
+      if (isCorruption(error) && pass.policy.hasOperator)
         await this.#standIn(config, error, recovered);
       return recovered;
     }

@@ -78,7 +78,7 @@ export async function startMember(
 }
 
 async function createEnvironment(
-  { config: given, onRemoved }: StartRequest,
+  { config: given, policy, onRemoved }: StartRequest,
   host: MemberHost,
   findPeers: FindPeers,
 ): Promise<Environment> {
@@ -119,6 +119,7 @@ async function createEnvironment(
       const edges = makeEdges({
         ...host,
         config,
+        rejectsForeignPages: policy.rejectsForeignPages,
         member: edge,
         transport,
         certificates,

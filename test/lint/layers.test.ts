@@ -129,6 +129,15 @@ test("a member leaves the process to its host", () => {
   expect(wrong.map(({ path }) => path)).toEqual([]);
 });
 
+test("only the policy knows how a member is embedded", () => {
+  const lower = product.filter(({ path }) => /^src\/(server|storage|archive)\//.test(path));
+  expect(lower.filter((each) => targetOf(each) === "src/base/embedding.ts").map(at)).toEqual([]);
+  const readers = sourceFiles("src/member").filter(({ text }) =>
+    /\bembedding\b(?!\.ts|\?:)/.test(codeOf(text)),
+  );
+  expect(readers.map(({ path }) => path)).toEqual(["src/member/policy.ts"]);
+});
+
 test("other folders are imported through their index.ts", () => {
   const wrong = product.filter((each) => {
     const target = targetOf(each);

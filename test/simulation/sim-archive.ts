@@ -104,6 +104,7 @@ export class SimArchive {
       disk,
       dataDirectory,
       isInMemory: false,
+      archiveIsOnlyCopy: this.#settings.isSynced,
       // Copies are restored at the end of a run.
       proofIntervalMs: 0,
       restoreCopy: () => Promise.reject(new Error("there is no other process")),

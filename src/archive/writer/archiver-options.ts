@@ -32,8 +32,8 @@ export interface ArchiverOptions
   readonly takeDemand?: () => boolean;
   /** The member's memory limit, which bounds the buffers. */
   readonly memoryLimitBytes?: number;
-  /** Whether the member has no disk. */
-  readonly isInMemory?: boolean;
+  /** Whether the member's disk is absent or only a cache. */
+  readonly archiveIsOnlyCopy?: boolean;
   /** Epoch of the member's files; null if it never archived. */
   readonly epoch: Epoch | null;
   readonly started?: StartedTimeline | undefined;

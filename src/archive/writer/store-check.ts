@@ -51,6 +51,6 @@ export class StoreCheck {
 }
 
 /** Returns whether a backup must not be written. A member whose archive is its only copy has no choice. */
-export function isSuspended({ archive, instance, isInMemory }: ArchiverOptions): boolean {
-  return archive.conditions.areIgnored && !instance.isSynced && isInMemory !== true;
+export function isSuspended({ archive, archiveIsOnlyCopy }: ArchiverOptions): boolean {
+  return archive.conditions.areIgnored && !archiveIsOnlyCopy;
 }

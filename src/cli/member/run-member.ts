@@ -16,9 +16,9 @@ import type { RootLogger } from "../../io/bun/log/index.ts";
 import { hostLookups } from "../../io/dns/index.ts";
 import { DiskError } from "../../io/index.ts";
 import {
-  type ArchiveHost,
   type FindPeers,
   ListenerProblem,
+  type MemberHost,
   type RunningMember,
   recordArchiveUse,
   sendExitNotice,
@@ -68,7 +68,7 @@ export async function runMember(
   const guard = new DirectoryGuard(config, log, sharing?.files);
   const { owner } = guard;
   const onStop = (hasProgram && !sharing ? stopWithProgram : stopOnSignals)(log, owner);
-  const host: ArchiveHost = {
+  const host: MemberHost = {
     log,
     commandLine: [process.argv0, ...shownArguments(process.argv.slice(2), "public")],
     traceAttributes: process.env.OTEL_RESOURCE_ATTRIBUTES ?? "",
@@ -86,7 +86,7 @@ export async function runMember(
       loss = error;
       onStop(stopStart);
     },
-    beforeTakeover: AWAIT_CALL_VARIABLE in process.env ? () => awaitFirstCall(log) : undefined,
+    firstCall: AWAIT_CALL_VARIABLE in process.env ? () => awaitFirstCall(log) : undefined,
     fail: dieOfFaults(
       log,
       (error) => running?.contain(error) === true,

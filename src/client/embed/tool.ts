@@ -1,7 +1,7 @@
 /** Lets `cairn ctl` use a directory of `open`, as one more program that shares its member. */
 import { existsSync, realpathSync, statSync } from "node:fs";
-import { ARCHIVE_OMITTED_FILE, ENDPOINT_FILE } from "../../base/embedding.ts";
-import { memberPaths } from "../../base/member-paths.ts";
+import { ARCHIVE_OMITTED_FILE } from "../../base/embedding.ts";
+import { ENDPOINT_FILE, memberPaths } from "../../base/member-paths.ts";
 import { RUNS_FILE } from "../../base/member-runs.ts";
 import { keepAliveDuring } from "./clock.ts";
 import { hasStore } from "./directory-identity.ts";

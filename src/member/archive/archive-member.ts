@@ -1,11 +1,11 @@
 /** Starts the archive of a running member, as --archive asks for it. */
 
 import { AccessCheck, type ArchiveFiles } from "../../archive/index.ts";
-import { endsWithClients } from "../../base/embedding.ts";
 import { availableMemoryBytes } from "../../io/index.ts";
 import type { MemberOptions } from "../../server/index.ts";
 import { type ArchivedStart, Takeover } from "../data/take-over.ts";
 import type { Environment } from "../platform.ts";
+import type { Policy } from "../policy.ts";
 import {
   type MemberHost,
   type RunningArchive,
@@ -27,22 +27,19 @@ const IDLE_MS = 60_000;
 /** A restore then reads an hour with four requests. */
 const OBJECTS_PER_MERGE = 1000;
 
-export interface ArchiveHost extends MemberHost {
-  /** Awaited by a member without data after it has checked its archive, and before it looks for a timeline. */
-  readonly beforeTakeover?: () => Promise<void>;
-}
-
 /** The archive of one start. */
 export class MemberArchive {
   readonly #environment: Environment;
   readonly #config: Config;
   readonly #options: MemberOptions;
-  readonly #host: ArchiveHost;
+  readonly #host: MemberHost;
+  readonly #policy: Policy;
   #opened: OpenedArchive | undefined;
   #mayHaveBacklog = false;
   #start: ArchivedStart | undefined;
 
-  constructor(environment: Environment, options: MemberOptions, host: ArchiveHost) {
+  constructor(environment: Environment, options: MemberOptions, host: MemberHost, policy: Policy) {
+    this.#policy = policy;
     this.#host = host;
     this.#environment = environment;
     this.#config = environment.config;
@@ -66,18 +63,12 @@ export class MemberArchive {
     const [config, options, files] = [this.#config, this.#options, await this.open()];
     const { keyId } = this.#opened!;
     // A self-managed member cannot tell yet whether it is alone, or whether others archive its writes.
-    const isBackup = !config["archive-sync"] && !config["self-managed"];
+    const isBackup = !this.#policy.isSynced && !config["self-managed"];
     this.#mayHaveBacklog = isBackup && hasPossibleBacklog(options, files.store.url);
     const loss = `writes from this member's previous run may be missing from ${files.store.url}`;
     this.#host.waiting?.(this.#mayHaveBacklog ? new UnarchivedWrites(loss) : undefined);
     if (keyId !== null) options.logger.info("encrypting the archive", { "key-id": keyId });
-    return new Takeover(
-      files,
-      options,
-      config["archive-sync"],
-      config["archive-takeover"],
-      this.#host.beforeTakeover,
-    );
+    return new Takeover(files, options, this.#policy);
   }
 
   finishTakeover(start: ArchivedStart): void {
@@ -91,6 +82,7 @@ export class MemberArchive {
   attach(running: RunningMember): RunningArchive {
     const [config, archive, start] = [this.#config, this.files, this.#start!];
     const { log, fail, program } = this.#host;
+    const { leasesRunWhileStopped, archiveIsOnlyCopy, allowsTakeover } = this.#policy;
     rememberMountPoint(running, config.archive).catch(fail);
     const { member } = running;
     const { clock, disk, dataDirectory, memoryLimitBytes } = member.options;
@@ -98,19 +90,20 @@ export class MemberArchive {
     if (canRestore) removeCopy(disk, config);
     const feed = member.openFeed();
     const logger = log.named("archive");
-    const mayTakeOver = config["archive-takeover"] && !config["self-managed"];
+    const mayTakeOver = allowsTakeover && !config["self-managed"];
     const { archiver, begin, replaced, stop } = attachArchiver({
       archive,
       feed,
       source: feed,
       // A new leader extends all leases by an election timeout, which would add up over the runs of a script.
       start:
-        endsWithClients(member.options.embedding) && start.idleMs
+        leasesRunWhileStopped && start.idleMs
           ? { ...start, idleMs: start.idleMs + config["election-timeout"] }
           : start,
       disk,
       dataDirectory,
       isInMemory: config["in-memory"],
+      archiveIsOnlyCopy,
       mayHaveBacklog: this.#mayHaveBacklog,
       clock,
       logger,
@@ -154,7 +147,7 @@ export class MemberArchive {
         place.stop();
         // The only client of such a member is its program, which has ended or closed it.
         const isIdle =
-          endsWithClients(member.options.embedding) ||
+          leasesRunWhileStopped ||
           (mayScaleToZero && idleMs >= Math.min(IDLE_MS, idleExitMs || IDLE_MS));
         if (sleeper !== null)
           return sleeper.stop((isLast) => stop(isIdle, untilMs, isLast), untilMs);

@@ -71,8 +71,7 @@ export function attachArchiver(options: AttachOptions): AttachedArchiver {
   // A member that has woken its cluster must not serve before its next takeover; see `epochToWake`.
   const needsTakeover = needsArchive || (isSelfManaged && stored?.needsArchive === true);
   const hasPromised = start.started !== undefined && stored?.needsArchive === true;
-  const keepsNeedingArchive =
-    needsArchive && (start.instance.isSynced || options.isInMemory || hasPromised);
+  const keepsNeedingArchive = needsArchive && (options.archiveIsOnlyCopy || hasPromised);
   // The member may acknowledge writes and restart before it reaches the store. A takeover would discard those writes.
   if (start.mustFork === true) setMarker(dataDirectory, "isForkPending", disk);
   if (start.hasJoined === true) setMarker(dataDirectory, "hasJoined", disk);

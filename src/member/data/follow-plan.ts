@@ -11,7 +11,13 @@ import {
 } from "../../storage/index.ts";
 import type { Ending } from "../running-member.ts";
 import type { Entered, Entrance } from "../self-managed/enter-cluster.ts";
-import { type LocalFacts, planStart, type StartFacts, type StartPlan } from "./plan-start.ts";
+import {
+  type ArchiveFacts,
+  type LocalFacts,
+  planStart,
+  type StartFacts,
+  type StartPlan,
+} from "./plan-start.ts";
 import type { ArchivedStart, Takeover } from "./take-over.ts";
 
 /** The code behind the entrance and the archive is loaded only by the members that need it. */
@@ -24,6 +30,8 @@ export interface StartPorts extends Pick<LocalFacts, "followerDirectory" | "reco
   /** Makes a self-managed member without data respond to its peers, until `closeEntrance`. */
   readonly openEntrance?: () => Promise<Entrance>;
   readonly closeEntrance?: () => Promise<void> | undefined;
+  /** See `MemberHost`. */
+  readonly firstCall?: (() => Promise<void>) | undefined;
   readonly openArchive?: () => Promise<Takeover> | undefined;
 }
 
@@ -73,7 +81,10 @@ export class PlannedStart {
         if (kind === "reject") throw new StartProblem(reason);
         if (kind === "set-aside") return { kind: "leave", reason };
         if (kind === "retry") return { kind };
-        if (typeof facts.archiveUrl === "string") {
+        if (kind === "await-call") {
+          await this.#ports.firstCall!();
+          facts = { ...(facts as ArchiveFacts), claim: "requested" as const };
+        } else if (typeof facts.archiveUrl === "string") {
           const result = await this.#takeover!.carryOut(plan, facts);
           if (result !== null && "instance" in result) return this.#open(plan, result);
           facts = result ?? this.#readFiles();

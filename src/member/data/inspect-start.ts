@@ -2,7 +2,6 @@
 import {
   type ArchiveFiles,
   checkKeys,
-  checkWritePermission,
   clusterOf,
   type Epoch,
   findEnd,
@@ -33,6 +32,7 @@ import { LogReader } from "../../wal/index.ts";
 import { compareLog } from "../archive/compare-log.ts";
 import { readEpoch } from "../archive/epoch-file.ts";
 import { readStopFile } from "../archive/stop-file.ts";
+import type { Policy } from "../policy.ts";
 import type {
   ArchiveFact,
   ArchiveFacts,
@@ -50,8 +50,7 @@ export interface Start {
   readonly options: MemberOptions;
   /** Whether the member must not start while the archive does not respond. */
   readonly needsArchive: boolean;
-  /** See `ArchiveHost`. */
-  readonly beforeTakeover?: (() => Promise<void>) | undefined;
+  readonly policy: Policy;
 }
 
 /** Adds the facts about the archive that the flags and the small files tell. */
@@ -59,8 +58,7 @@ export function inspectStart(
   local: LocalFacts,
   archive: ArchiveFiles,
   options: MemberOptions,
-  isSynced: boolean,
-  allowsTakeover: boolean,
+  { isSynced, allowsTakeover, claimsAtStart }: Policy,
 ): ArchiveFacts {
   const { hasLog } = local;
   return {
@@ -68,6 +66,7 @@ export function inspectStart(
     archiveUrl: archive.store.url,
     isSynced,
     allowsTakeover,
+    claim: claimsAtStart ? undefined : "deferred",
     epoch: readEpoch(options.disk, `${options.dataDirectory}/member`),
     stopRecord: readStopFile(options)?.record ?? null,
     founding: hasLog || options.initialClusterState !== "new" ? null : inspectFounding(options),
@@ -100,13 +99,10 @@ function inspectFounding(options: MemberOptions): Founding {
 }
 
 async function findCurrent(
-  { archive, options, beforeTakeover }: Start,
-  { founding, epoch: own }: ArchiveFacts,
+  { archive, options }: Start,
+  { founding, claim, epoch: own }: ArchiveFacts,
 ): Promise<Required<ArchiveFacts>["current"]> {
-  if (beforeTakeover !== undefined) {
-    await Promise.all([archive.prepare(), checkWritePermission(archive)]);
-    await beforeTakeover();
-  } else if (founding !== null) await archive.prepare();
+  if (founding !== null && claim === undefined) await archive.prepare();
   const clusterId = founding?.clusterId ?? clusterOf(own!.timeline);
   const timeline = await timelineToContinue(archive, clusterId, (text) =>
     options.logger.warn(text),
@@ -122,8 +118,7 @@ async function compare(start: Start, facts: ArchiveFacts): Promise<Comparison | 
   const { epoch: own, isSynced } = facts;
   const { appliedIndex } = facts.database!;
   const { isForkPending } = readMarkers(options.dataDirectory, options.disk);
-  // An embedded member has no operator who would promote a second timeline.
-  const mayFork = options.embedding === undefined || isForkPending || facts.isForced;
+  const mayFork = start.policy.mayFork || isForkPending || facts.isForced;
   const end = await awaitArchive(
     start,
     findOwnEnd(start, facts, isForkPending ? null : own, mayFork),
@@ -170,6 +165,7 @@ async function findOwnEnd(
   for (const timeline of isKnown || mayFork ? [] : await archive.timelines()) {
     if (await hasDatabase(archive, timeline)) return "unrelated";
   }
+  // This is narrower than `archiveIsOnlyCopy`: a member in memory that already has a log is not refused.
   const isNewPrimary = facts.isSynced && end === null && (await archive.timelines()).length === 0;
   if (isNewPrimary) await archive.requireAtomicity();
   return end;

@@ -81,6 +81,9 @@ test.each([
 
   ["joins without reading the archive", {}, JOIN],
   ["is empty and single", single, inspect("current")],
+  ["defers its takeover", { ...single, claim: "deferred" }, { kind: "check-access" }],
+  ["has checked its bucket", { ...single, claim: "checked" }, { kind: "await-call" }],
+  ["has got its first call", { ...single, claim: "requested" }, inspect("current")],
   ["is empty, like its archive", { ...single, current: null }, { kind: "found" }],
   ["has lost its disk", { ...single, current }, restore("next")],
   [

@@ -46,6 +46,8 @@ export interface ArchiveFacts extends LocalFacts {
   readonly isSynced: boolean;
   /** Whether the member may take the archived cluster over if it has no data. */
   readonly allowsTakeover: boolean;
+  /** Progress of a takeover that waits for the program's first call. Absent if the member claims at its start. */
+  readonly claim?: "deferred" | "checked" | "requested" | undefined;
   readonly epoch: StoredEpoch | null;
   /** Name of the record of a clean stop that the member has not withdrawn yet. */
   readonly stopRecord: string | null;
@@ -103,7 +105,7 @@ export type StartPlan = {
       readonly mustFork: boolean;
       readonly idleMs: number;
     }
-  | { readonly kind: "fence" | "retry" }
+  | { readonly kind: "fence" | "retry" | "check-access" | "await-call" }
   | { readonly kind: "restore" | "fork"; readonly timeline: string }
   | { readonly kind: "enter"; readonly step: Step }
   | { readonly kind: "convert" | "resume" | "found" | "join" | "repair" | "set-aside" | "reject" }
@@ -254,6 +256,9 @@ function planWithoutLog(facts: ArchiveFacts): StartPlan {
   const { founding, current } = facts;
   if (founding === null) return { kind: "join", reason: "the member joins an existing cluster" };
   if (founding.founderCount > 1) return planFounder(facts, founding);
+  if (facts.claim === "deferred")
+    return { kind: "check-access", reason: "the takeover is deferred" };
+  if (facts.claim === "checked") return { kind: "await-call", reason: "the archive is writable" };
   if (current === undefined) return inspect("current");
   if (current === null) return { kind: "found", reason: "the archive has no cluster" };
   if (current.isUnused) return restart("the first start ended before it served anybody");

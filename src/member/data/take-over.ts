@@ -4,6 +4,7 @@ import {
   type ArchiveFiles,
   ArchiveProblem,
   beginCluster,
+  checkWritePermission,
   type Epoch,
   type Instance,
   type StartedTimeline,
@@ -15,6 +16,7 @@ import { type MemberOptions, replaySettingsOf } from "../../server/index.ts";
 import { StartProblem, setMarker } from "../../storage/index.ts";
 import { hasPromisedArchive, writeEpoch } from "../archive/epoch-file.ts";
 import { type RestoredMember, restoreMember } from "../archive/restore-member.ts";
+import type { Policy } from "../policy.ts";
 import { resumeAfterStop } from "../self-managed/sleep.ts";
 import { addFact, idleSince, inspectStart } from "./inspect-start.ts";
 import {
@@ -53,32 +55,22 @@ export interface ArchivedStart {
 export class Takeover {
   readonly #archive: ArchiveFiles;
   readonly #options: MemberOptions;
-  readonly #allowsTakeover: boolean;
-  readonly #beforeTakeover: (() => Promise<void>) | undefined;
+  readonly #policy: Policy;
   readonly #instance: Instance;
   readonly #backoff: Backoff;
   #untilMs: number | undefined;
   #retries = 0;
 
-  /** `isSynced` says that nothing is acknowledged before it is archived. */
-  constructor(
-    archive: ArchiveFiles,
-    options: MemberOptions,
-    isSynced: boolean,
-    allowsTakeover = true,
-    beforeTakeover?: () => Promise<void>,
-  ) {
-    this.#beforeTakeover = beforeTakeover;
+  constructor(archive: ArchiveFiles, options: MemberOptions, policy: Policy) {
     this.#archive = archive;
     this.#options = options;
-    this.#allowsTakeover = allowsTakeover;
-    this.#instance = { id: archive.randomId(), host: hostname(), isSynced };
+    this.#policy = policy;
+    this.#instance = { id: archive.randomId(), host: hostname(), isSynced: policy.isSynced };
     this.#backoff = new Backoff(RETRY_MS_MIN, options.random);
   }
 
   inspect(local: LocalFacts): ArchiveFacts {
-    const { isSynced } = this.#instance;
-    return inspectStart(local, this.#archive, this.#options, isSynced, this.#allowsTakeover);
+    return inspectStart(local, this.#archive, this.#options, this.#policy);
   }
 
   /**
@@ -113,11 +105,16 @@ export class Takeover {
     const { disk, dataDirectory, logger, clock } = options;
     const { isSynced, epoch: own } = facts;
     const memberDirectory = `${dataDirectory}/member`;
-    const needsArchive = isSynced || options.isInMemory === true || hasPromisedArchive(own);
-    const start = { archive, options, needsArchive, beforeTakeover: this.#beforeTakeover };
+    const policy = this.#policy;
+    // The promise of an earlier run binds this start too, even if its flags make the archive a backup.
+    const needsArchive = policy.archiveIsOnlyCopy || hasPromisedArchive(own);
+    const start = { archive, options, needsArchive, policy };
     switch (plan.kind) {
       case "inspect":
         return addFact(start, facts, plan.fact as ArchiveFact);
+      case "check-access":
+        await Promise.all([archive.prepare(), checkWritePermission(archive)]);
+        return { ...facts, claim: "checked" };
       case "resume":
         return { ...facts, laterWake: await resumeAfterStop(archive, options) };
       case "join":
@@ -149,7 +146,7 @@ export class Takeover {
       }
       case "found": {
         const { clusterId } = facts.founding!;
-        if (isSynced || options.isInMemory === true) await archive.requireAtomicity();
+        if (policy.archiveIsOnlyCopy) await archive.requireAtomicity();
         const begun = await beginCluster(archive, instance, clusterId, replaySettingsOf(options));
         // Another instance may have been faster.
         if (begun === null) return addFact(start, facts, "current");

@@ -1,4 +1,3 @@
-import type { Embedding } from "../../base/embedding.ts";
 import type { RootLogger } from "../../io/bun/log/index.ts";
 import type { Clock } from "../../io/index.ts";
 import type { PeerTransport } from "../../peer/index.ts";
@@ -17,6 +16,7 @@ export interface EdgeParts {
   readonly log: RootLogger;
   /** Shown at /debug/vars; contains no passwords. */
   readonly commandLine: readonly string[];
-  readonly embedding?: Embedding | undefined;
+  /** See `Policy`. */
+  readonly rejectsForeignPages?: boolean;
   readonly tracing: Tracing | null;
 }

@@ -30,7 +30,7 @@ export function probePages(parts: PageParts): ProbePages {
   const logger = parts.log.named("http/json");
   const access = accessPart({
     corsOrigins: config.cors,
-    embeddedNames: parts.embedding && new Set(namesOf(config)),
+    embeddedNames: parts.rejectsForeignPages ? new Set(namesOf(config)) : undefined,
     hostWhitelist: config["host-whitelist"],
     certificateNamesCount: () => config["client-cert-auth"] && member.state.auth.isEnabled(),
   });

@@ -29,9 +29,9 @@ function compact(world) {
   while (!call.answered) world.run(10);
 }
 
-function afterCompaction(embedding = "shared") {
+function afterCompaction(keepsFilesSmall = true) {
   const world = new MemberWorld({
-    embedding,
+    keepsFilesSmall,
     isCatchupAutomatic: true,
     walSegmentBytes: 4_000_000,
   }).start();
@@ -42,7 +42,7 @@ function afterCompaction(embedding = "shared") {
 
 describeLong("the file of an opened store", () => {
   test("shrinks after each burst, unlike that of a server", () => {
-    const [opened, server] = [afterCompaction(), afterCompaction("started")];
+    const [opened, server] = [afterCompaction(), afterCompaction(false)];
     for (const world of [opened, server]) runSeconds(world, 10);
     expect(sizeMib(opened)).toBeLessThan(4);
     expect(sizeMib(server)).toBeGreaterThan(20);

@@ -397,7 +397,7 @@ function startOpened(limitMib, memory) {
   return new MemberWorld({
     compactsWhenFull: true,
     isInMemory: true,
-    embedding: "opened",
+    sharesMemory: true,
     memoryLimitBytes: limitMib * MIB,
     memory,
   }).start();

@@ -50,7 +50,7 @@ export function buildServices(
   });
   const spaceParts = buildSpace(options, core, upkeep, serving, parts);
   const { account, disks, diskRelief, reclaimer, prefixQuotas, memberQuotas, space } = spaceParts;
-  if (options.embedding === "opened" || options.embedding === "shared") {
+  if (options.warnsOfHistory) {
     const hasRetention = (): boolean => upkeep.autoCompactor.isEnabled();
     const { store } = core.state;
     parts.add(new HistoryWarning({ store, account, hasRetention, logger: options.logger }));

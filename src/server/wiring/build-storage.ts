@@ -1,4 +1,3 @@
-import { isOpened } from "../../base/embedding.ts";
 import { Background, whenResponsive } from "../../io/index.ts";
 import { repairPeers } from "../../storage/index.ts";
 import { DatabaseCommitter } from "../background/database-committer.ts";
@@ -64,7 +63,7 @@ export function buildStorage(
     memory: options.memory,
     deletionBytes: () => deletionBytes(store, state.lessor.expiringKeysMax(), isInMemory),
     isInMemory,
-    storeBytes: isInMemory && isOpened(options.embedding) ? storeBytes : undefined,
+    storeBytes: options.sharesMemory ? storeBytes : undefined,
     clock,
     logger,
   });

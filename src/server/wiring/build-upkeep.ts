@@ -3,7 +3,6 @@
  * data with other members. Changes of the state go through the log like those of clients.
  */
 
-import { isOpened } from "../../base/embedding.ts";
 import { ETCD_VERSION } from "../../base/version.ts";
 import { availableMemoryBytes } from "../../io/index.ts";
 import { configurationOf } from "../../storage/index.ts";
@@ -83,10 +82,9 @@ export function buildUpkeep(options: MemberOptions, core: CoreParts, parts: Part
       if (isInMemory) core.memory.noteReleased(bytes);
     },
   });
-  const shrinker =
-    isOpened(options.embedding) && !isInMemory
-      ? new StoreShrinker({ database, store, wal, defragmenter, memory: core.memory, clock, disk })
-      : null;
+  const shrinker = options.keepsFilesSmall
+    ? new StoreShrinker({ database, store, wal, defragmenter, memory: core.memory, clock, disk })
+    : null;
   if (shrinker !== null) parts.add(shrinker);
   const compactor = new Compactor({
     store,

@@ -113,6 +113,10 @@ export interface MemberOptions extends BootstrapOptions, LogTrimmerLimits {
   readonly retention: Retention;
   /** Whether clients of the previous member may be about to resume their watches. */
   readonly awaitsWatchers?: boolean;
+  /** Whether the store is limited to the memory that the rest of its control group leaves. */
+  readonly sharesMemory?: boolean;
+  /** Whether the member warns of a large history that nothing compacts. */
+  readonly warnsOfHistory?: boolean;
   /** Retention that the program of an embedded member is about to set. The stored one must not compact it first. */
   readonly pendingHistoryMs?: number | undefined;
   /** Absent if no setting may change while the member runs. */

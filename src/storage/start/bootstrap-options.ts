@@ -2,7 +2,6 @@
  * Defines the input and the result of a member's start (bootstrap.ts): its settings, and the state
  * found on disk.
  */
-import { type Embedding, isOpened } from "../../base/embedding.ts";
 import type { MemberPaths } from "../../base/member-paths.ts";
 import type { Database } from "../../database/index.ts";
 import type { Clock, Disk, DiskError, Logger, Random } from "../../io/index.ts";
@@ -36,8 +35,10 @@ export interface BootstrapOptions extends FirstStartSettings {
   /** Segment size of the write-ahead log. Set only by tests. */
   readonly walSegmentBytes?: number;
   readonly walObserver?: WalObserver;
-  /** Set if the member belongs to a program, and so has no operator. */
-  readonly embedding?: Embedding | undefined;
+  /** Whether the log uses small segments, and an idle member returns unused space to the file system. */
+  readonly keepsFilesSmall?: boolean;
+  /** Whether the start fails if another process keeps the data directory locked, instead of waiting for it. */
+  readonly limitsLockWait?: boolean;
   readonly lockObserver?: LockObserver | undefined;
   /** Restarts with this member's data as a cluster of one. */
   readonly forceNewCluster?: boolean;
@@ -95,7 +96,7 @@ export function walOptions(options: BootstrapOptions): WalOptions {
     clock,
     releaseFor,
     ...(walSegmentBytes === undefined ? {} : { segmentBytes: walSegmentBytes }),
-    ...(isOpened(options.embedding) && { fastSegmentBytes: OPENED_SEGMENT_BYTES }),
+    ...(options.keepsFilesSmall && { fastSegmentBytes: OPENED_SEGMENT_BYTES }),
     ...(walObserver === undefined ? {} : { observer: walObserver }),
   };
 }

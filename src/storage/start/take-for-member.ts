@@ -1,7 +1,6 @@
 /** Decides for how long a starting member waits for its data directory, and what it reports. */
 
-import { ENDPOINT_FILE, isOpened, TOOL_SUFFIX } from "../../base/embedding.ts";
-import { otherOwnerMessage } from "../../base/member-paths.ts";
+import { ENDPOINT_FILE, otherOwnerMessage, TOOL_SUFFIX } from "../../base/member-paths.ts";
 import { DiskError } from "../../io/index.ts";
 import { readTextFile } from "../layout/json-file.ts";
 import {
@@ -24,7 +23,7 @@ const LOG_WAIT_MS = 500;
 
 export type LockOptions = Pick<
   BootstrapOptions,
-  "disk" | "clock" | "logger" | "dataDirectory" | "embedding" | "lockObserver"
+  "disk" | "clock" | "logger" | "dataDirectory" | "limitsLockWait" | "lockObserver"
 >;
 
 /** Creates and locks the requested files. Throws StartProblem, DiskError. */
@@ -78,8 +77,8 @@ export function takeForMember(
 }
 
 /** A program that has another /tmp cannot share the member of a backup, so it waits for its end. */
-function isHeldForTool({ disk, dataDirectory, embedding }: LockOptions): boolean {
-  if (!isOpened(embedding)) return false;
+function isHeldForTool({ disk, dataDirectory, limitsLockWait }: LockOptions): boolean {
+  if (!limitsLockWait) return false;
   try {
     const url = readTextFile(disk, `${dataDirectory}/${ENDPOINT_FILE}`).trim();
     // Release 0.8.0 leaves the file empty.
@@ -90,12 +89,12 @@ function isHeldForTool({ disk, dataDirectory, embedding }: LockOptions): boolean
 }
 
 function onDatabaseLocked(
-  { logger, embedding, lockObserver }: LockOptions,
+  { logger, limitsLockWait, lockObserver }: LockOptions,
   path: string,
   waitedMs: number,
 ): void {
   lockObserver?.onWaiting();
-  if (isOpened(embedding)) {
+  if (limitsLockWait) {
     if (waitedMs < OPEN_WAIT_MS) return;
     throw new StartProblem(
       `another process has locked ${path}. Programs can share a directory only if they all use ` +

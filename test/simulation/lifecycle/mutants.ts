@@ -99,7 +99,7 @@ const SIMULATED: readonly [name: string, focus: string, ...edits: Edit[]][] = [
   [
     "the supervisor forgets an accepted recovery",
     "recovery",
-    edit(SUPERVISOR, "host, this.#recovery)", "host, undefined)"),
+    edit(SUPERVISOR, "      policy,\n      this.#recovery,", "      policy,\n      undefined,"),
   ],
   [
     "the supervisor ignores the corruption of a running member",

@@ -1,0 +1,48 @@
+import { expect, test } from "bun:test";
+import { policyOf } from "./policy.ts";
+
+const DISK = { archive: "", "archive-sync": false, "archive-takeover": true, "in-memory": false };
+const MEMORY = { ...DISK, "in-memory": true };
+const backedUp = (config) => ({ ...config, archive: "s3://bucket" });
+const synced = (config) => ({ ...backedUp(config), "archive-sync": true });
+
+const KINDS = [
+  ["a", "a server", DISK, {}],
+  ["b", "a server with a backup", backedUp(DISK), {}],
+  ["c", "a server with --archive-sync", synced(DISK), {}],
+  ["d", "a server in memory", MEMORY, {}],
+  ["e", "a server in memory with an archive", backedUp(MEMORY), {}],
+  ["f", "startMember on a fixed port", DISK, { embedding: "started" }],
+  ["g", "startMember on a free port", MEMORY, { embedding: "private" }],
+  ["h", "startMember with an archive", synced(MEMORY), { embedding: "private" }],
+  ["i", "startMember with a directory and an archive", synced(DISK), { embedding: "private" }],
+  ["j", "open in memory", MEMORY, { embedding: "opened" }],
+  ["k", "open on a bucket", synced(MEMORY), { embedding: "opened", firstCall: async () => {} }],
+  ["l", "open on a directory that cannot be shared", DISK, { embedding: "opened" }],
+  ["m", "open or ctl on a directory", DISK, { embedding: "shared" }],
+  ["n", "open after its member has exited", DISK, { embedding: "shared", isRestart: true }],
+];
+
+/** Each row has the letters of the kinds for which the decision is true. */
+const DECISIONS = [
+  ["abcde .... .....", "hasOperator"],
+  ["abcde .... .....", "mayFork"],
+  ["..... fghi jklmn", "rejectsForeignPages"],
+  ["..... .ghi jklmn", "leasesRunWhileStopped"],
+  ["..... .... ..lmn", "recordsRuns"],
+  ["..c.. ..hi .k...", "isSynced"],
+  ["..c.e ..hi .k...", "archiveIsOnlyCopy"],
+  ["abcde fghi jklmn", "allowsTakeover"],
+  ["abcde fghi j.lmn", "claimsAtStart"],
+  ["abcde f... ....n", "awaitsWatchers"],
+  ["..... .... jk...", "sharesMemory"],
+  ["..... .... ..lmn", "keepsFilesSmall"],
+  ["..... .... jklmn", "warnsOfHistory"],
+  ["..... .... jklmn", "limitsLockWait"],
+];
+
+test.each(KINDS)("the decisions in column %s are those for %s", (letter, _kind, config, host) => {
+  const { options, ...decisions } = policyOf(config, host);
+  const expected = DECISIONS.map(([letters, name]) => [name, letters.includes(letter)]);
+  expect({ ...decisions, ...options }).toEqual(Object.fromEntries(expected));
+});

@@ -1,0 +1,58 @@
+/** Decides what a member is for. Other code reads these decisions, and never asks how the member was started. */
+import type { MemberOptions } from "../server/index.ts";
+import type { MemberHost } from "./running-member.ts";
+import type { Config } from "./settings/flag-table.ts";
+
+/** The decisions that `server` and `storage` receive. `MemberOptions` describes them. */
+type LowerDecision =
+  "awaitsWatchers" | "sharesMemory" | "keepsFilesSmall" | "warnsOfHistory" | "limitsLockWait";
+
+export interface Policy {
+  /** Whether somebody would fix the cause of a stuck start. Otherwise, the start fails and tells the program why. */
+  readonly hasOperator: boolean;
+  /** Whether the member may begin a second timeline beside unrelated data, which only an operator would promote. */
+  readonly mayFork: boolean;
+  /** Whether requests from web pages that --cors excludes are rejected, instead of only lacking the CORS headers. */
+  readonly rejectsForeignPages: boolean;
+  /** Whether no client waits for a stopped member, so that this time counts against leases. */
+  readonly leasesRunWhileStopped: boolean;
+  /** Whether each run is recorded, so that a program can tell whether its directory was replaced. */
+  readonly recordsRuns: boolean;
+  /** Whether nothing is acknowledged before it is archived. */
+  readonly isSynced: boolean;
+  /** Whether the archive is the source of truth, because the member's disk is absent or only a cache. */
+  readonly archiveIsOnlyCopy: boolean;
+  /** Whether a member without data may take the archived cluster over. */
+  readonly allowsTakeover: boolean;
+  /** Whether it does so at once, instead of at its program's first call. */
+  readonly claimsAtStart: boolean;
+  readonly options: Required<Pick<MemberOptions, LowerDecision>>;
+}
+
+export function policyOf(
+  config: Pick<Config, "archive" | "archive-sync" | "archive-takeover" | "in-memory">,
+  { embedding, isRestart, firstCall }: Pick<MemberHost, "embedding" | "isRestart" | "firstCall">,
+): Policy {
+  const { "in-memory": isInMemory, "archive-sync": isSynced } = config;
+  const isServer = embedding === undefined;
+  const isOpened = embedding === "opened" || embedding === "shared";
+  const endsWithClients = isOpened || embedding === "private";
+  return {
+    hasOperator: isServer,
+    mayFork: isServer,
+    rejectsForeignPages: !isServer,
+    leasesRunWhileStopped: endsWithClients,
+    recordsRuns: isOpened && !isInMemory,
+    isSynced,
+    archiveIsOnlyCopy: config.archive !== "" && (isSynced || isInMemory),
+    allowsTakeover: config["archive-takeover"],
+    claimsAtStart: firstCall === undefined,
+    options: {
+      awaitsWatchers: isRestart === true || !endsWithClients,
+      sharesMemory: isOpened && isInMemory,
+      keepsFilesSmall: isOpened && !isInMemory,
+      warnsOfHistory: isOpened,
+      limitsLockWait: isOpened,
+    },
+  };
+}
