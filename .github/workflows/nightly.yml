@@ -12,6 +12,9 @@ on:
 permissions:
   contents: read
 
+env:
+  CAIRN_SHARE: "1"
+
 jobs:
   random:
     strategy:

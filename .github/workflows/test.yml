@@ -60,6 +60,7 @@ jobs:
       run:
         shell: bash
     env:
+      CAIRN_SHARE: "1"
       CAIRN_PLATFORM_COMMAND: ${{ github.workspace }}/dist/${{ matrix.executable }}
     steps:
       - uses: actions/checkout@v5
@@ -101,11 +102,10 @@ jobs:
           npm init --yes && npm install --allow-git=root "git+$repository"
           node --input-type=module -e 'import { open } from "cairn-kv"; await (await open("./store")).put("a", "1")'
       - run: npm run build
-      # The variable CI would otherwise select the long tests, which a new user does not run.
-      - run: CAIRN_SHARE=0.125 npm test
+      - run: npm test
         if: runner.os == 'macOS'
       # Many tests need signals and other features of POSIX.
-      - run: npm test -- src/raft
+      - run: CAIRN_SHARE=1 npm test -- src/raft
         if: runner.os == 'Windows'
       - run: npm run release -- --local
         if: runner.os == 'macOS'

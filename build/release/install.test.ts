@@ -13,7 +13,8 @@ import {
 } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { extractRelease, hasCommit } from "../../test/support/released-program.ts";
+import { needs } from "../../test/support/marks.ts";
+import { extractRelease } from "../../test/support/released-program.ts";
 
 const work = mkdtempSync(join(tmpdir(), "cairn-installer-"));
 afterAll(() => rmSync(work, { recursive: true, force: true }));
@@ -49,7 +50,7 @@ test("the installer puts four names on the path, and does so again", () => {
   expect(Bun.spawnSync([join(programs, "etcdctl")]).stdout.toString()).toBe("cairn-1.2.3\n");
 });
 
-test.skipIf(!hasCommit("898b424"))("the installer of 0.8.0 ignores the AOT archive", () => {
+needs("commit 898b424").test("the installer of 0.8.0 ignores the AOT archive", () => {
   const [old, script] = [join(work, "0.8.0"), join(release, "old.sh")];
   extractRelease("898b424", ["build/release/install.sh"], old);
   cpSync(join(old, "build/release/install.sh"), script);

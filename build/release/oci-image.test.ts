@@ -1,9 +1,9 @@
-import { afterAll, describe, expect, test } from "bun:test";
+import { afterAll, expect, test } from "bun:test";
 import { lstatSync, mkdtempSync, readFileSync, rmSync, statSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { ETCD_VERSION } from "../../src/base/version.ts";
-import { lacks } from "../../test/support/requirements.ts";
+import { needs } from "../../test/support/marks.ts";
 import { buildImage, imageTags, writeImageArchive } from "./oci-image.ts";
 
 const work = mkdtempSync(join(tmpdir(), "cairn-image-test-"));
@@ -43,7 +43,7 @@ test("the AOT image takes no tag of the default image", () => {
   expect(imageTags("1.2.3-aot")).toEqual(["v1.2.3-aot", `${TAGS[2]}-aot`]);
 });
 
-describe.skipIf(lacks("linux"))("the image archive", () => {
+needs("linux").describe("the image archive", () => {
   // Docker before version 25 reads manifest.json, and the other engines read index.json.
   test("has two lists that name the same files", () => {
     const { directory, read, top } = archiveOf(["amd64"]);

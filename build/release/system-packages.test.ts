@@ -12,7 +12,7 @@ import {
 } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { lacks } from "../../test/support/requirements.ts";
+import { needs } from "../../test/support/marks.ts";
 import { writeSystemPackages } from "./system-packages.ts";
 
 const work = mkdtempSync(join(tmpdir(), "cairn-system-packages-"));
@@ -45,25 +45,19 @@ const FILES = [
   "/usr/lib/systemd/system/etcd.service",
 ];
 
-test.skipIf(Bun.which("dpkg-deb") === null)(
-  "the .deb has the programs, the unit and its settings",
-  () => {
-    expect(readdirSync(outDirectory)).toContain("cairn-kv_1.2.3_amd64.deb");
-    expect(filesOf("dpkg-deb", "--contents", "cairn-kv_1.2.3_amd64.deb").sort()).toEqual(FILES);
-    const listing = Bun.spawnSync(["dpkg-deb", "--contents", "cairn-kv_1.2.3_amd64.deb"], {
-      cwd: outDirectory,
-    });
-    expect(listing.stdout.toString()).toMatch(/^-rwx.*\/deploy\/systemd\/recover\.sh$/m);
-    expect(listing.stdout.toString()).toMatch(/^-rw------- .*\/etcd\.conf$/m);
-  },
-);
+needs("dpkg-deb").test("the .deb has the programs, the unit and its settings", () => {
+  expect(readdirSync(outDirectory)).toContain("cairn-kv_1.2.3_amd64.deb");
+  expect(filesOf("dpkg-deb", "--contents", "cairn-kv_1.2.3_amd64.deb").sort()).toEqual(FILES);
+  const listing = Bun.spawnSync(["dpkg-deb", "--contents", "cairn-kv_1.2.3_amd64.deb"], {
+    cwd: outDirectory,
+  });
+  expect(listing.stdout.toString()).toMatch(/^-rwx.*\/deploy\/systemd\/recover\.sh$/m);
+  expect(listing.stdout.toString()).toMatch(/^-rw------- .*\/etcd\.conf$/m);
+});
 
-test.skipIf(Bun.which("rpmbuild") === null)(
-  "the .rpm has the same, and no folder of the system",
-  () => {
-    expect(filesOf("rpm", "-qlp", "cairn-kv-1.2.3.x86_64.rpm").sort()).toEqual(FILES);
-  },
-);
+needs("rpmbuild").test("the .rpm has the same, and no folder of the system", () => {
+  expect(filesOf("rpm", "-qlp", "cairn-kv-1.2.3.x86_64.rpm").sort()).toEqual(FILES);
+});
 
 function runAfterInstall(root, args) {
   const script = readFileSync(join(import.meta.dir, "packages/after-install.sh"), "utf8");
@@ -88,16 +82,13 @@ test.each([
   expect(readFileSync(conf, "utf8").includes("\nETCD_COMPACT_WHEN_FULL=true\n")).toBe(isOn);
 });
 
-test.skipIf(lacks("linux"))(
-  "the settings that rpm saved when etcd was removed stay in effect",
-  () => {
-    const root = mkdtempSync(join(outDirectory, "root-"));
-    const conf = join(root, "etc/etcd/etcd.conf");
-    const shipped = readFileSync(join(import.meta.dir, "packages/etcd.conf"), "utf8");
-    mkdirSync(join(root, "etc/etcd"), { recursive: true });
-    writeFileSync(conf, shipped.replace("/var/", `${root}$&`));
-    writeFileSync(`${conf}.rpmsave`, 'ETCD_DATA_DIR="/srv/$etcd"\n');
-    runAfterInstall(root, ["1"]);
-    expect(readFileSync(conf, "utf8").match(/^ETCD_.*/gm)).toEqual(['ETCD_DATA_DIR="/srv/$etcd"']);
-  },
-);
+needs("linux").test("the settings that rpm saved when etcd was removed stay in effect", () => {
+  const root = mkdtempSync(join(outDirectory, "root-"));
+  const conf = join(root, "etc/etcd/etcd.conf");
+  const shipped = readFileSync(join(import.meta.dir, "packages/etcd.conf"), "utf8");
+  mkdirSync(join(root, "etc/etcd"), { recursive: true });
+  writeFileSync(conf, shipped.replace("/var/", `${root}$&`));
+  writeFileSync(`${conf}.rpmsave`, 'ETCD_DATA_DIR="/srv/$etcd"\n');
+  runAfterInstall(root, ["1"]);
+  expect(readFileSync(conf, "utf8").match(/^ETCD_.*/gm)).toEqual(['ETCD_DATA_DIR="/srv/$etcd"']);
+});

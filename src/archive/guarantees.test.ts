@@ -1,5 +1,6 @@
 // The guarantees of the manual, each with the smallest history that would break it.
-import { beforeEach, expect, test } from "bun:test";
+import { beforeEach, expect } from "bun:test";
+import { long } from "../../test/support/marks.ts";
 import { DiskError, ObjectStoreError } from "../io/index.ts";
 import { FaultDisk } from "../io/testing/fault-disk.ts";
 import { chooseTimelines, timelineToContinue } from "./catalog/choose-timeline.ts";
@@ -14,6 +15,8 @@ import { beginEpoch } from "./timeline/begin-epoch.ts";
 import { logAfter } from "./timeline/log-files.ts";
 import { appendObject, endOfTimeline } from "./timeline/timeline-end.ts";
 import { BaseWriter } from "./writer/base-writer.ts";
+
+const { test } = long;
 
 const DAY_MS = 86_400_000;
 const OPERATOR = { id: "operator", host: "laptop", isSynced: false };

@@ -4,7 +4,8 @@ import { spawnSync } from "node:child_process";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { describeWithReference, referenceProgram } from "../../test/support/reference.ts";
+import { needs } from "../../test/support/marks.ts";
+import { referenceProgram } from "../../test/support/reference.ts";
 import { startMember } from "../../test/support/reference-etcd.ts";
 import { utf8, utf8Text } from "../base/bytes.ts";
 import { crc32c } from "../base/crc32c.ts";
@@ -81,7 +82,7 @@ function writeHistory(tree: TreeFile, pageBytes: number): void {
   }
 }
 
-describeWithReference("bbolt against the real etcd", () => {
+needs("etcd").describe("bbolt against the real etcd", () => {
   // A freelist can be stored, stored with the count outside of the header, or not stored.
   for (const freelistBytesMax of [1 << 24, 0]) {
     const stored = freelistBytesMax > 0 ? "stored" : "not stored";

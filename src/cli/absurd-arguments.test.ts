@@ -1,9 +1,10 @@
 // Runs every command with absurd arguments and server answers. The user must always get a readable
 // message, never an internal error.
-import { afterAll, expect, test } from "bun:test";
+import { afterAll, expect } from "bun:test";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { long } from "../../test/support/marks.ts";
 import { type FakeCall, FakeMember } from "../client/testing/fake-member.ts";
 import { BunClock, BunDisk, newBunDigest } from "../io/bun/index.ts";
 import type { RootLogger } from "../io/bun/log/index.ts";
@@ -17,6 +18,8 @@ import { controlProgram } from "./ctl/run-control.ts";
 import { parseArguments } from "./member/parse-arguments.ts";
 import { proxyProgram } from "./proxy/index.ts";
 import { utilityProgram } from "./util/run-utility.ts";
+
+const { test } = long;
 
 const directory = mkdtempSync(join(tmpdir(), "cairn-absurd-"));
 afterAll(() => rmSync(directory, { recursive: true }));

@@ -1,6 +1,7 @@
-import { describe, expect, test } from "bun:test";
+import { expect, test } from "bun:test";
 import { readFileSync } from "node:fs";
 import { cairnCommand } from "../../test/support/cairn-command.ts";
+import { needs } from "../../test/support/marks.ts";
 
 const AS_FIRST_PROCESS = ["unshare", "--map-root-user", "--pid", "--fork", "--kill-child"];
 const canUnshare =
@@ -23,7 +24,7 @@ async function terminate(command, signals = 1) {
   }
 }
 
-describe.skipIf(!canUnshare)("as the first process of a container", () => {
+needs({ "a PID namespace": canUnshare }).describe("as the first process of a container", () => {
   test("a command without a handler exits at SIGTERM", async () => {
     using server = Bun.listen({ hostname: "127.0.0.1", port: 0, socket: { data() {} } });
     const command = [

@@ -1,10 +1,13 @@
 // These tests use real sockets, because the module relies on how the runtime's sockets work.
-import { afterEach, describe, expect, test } from "bun:test";
+import { afterEach, expect } from "bun:test";
 import { once } from "node:events";
 import net from "node:net";
 import tls from "node:tls";
 import { makeAuthority } from "../../test/support/certificates.ts";
+import { long } from "../../test/support/marks.ts";
 import { readDirectly, writeDirectly } from "./direct-socket.ts";
+
+const { describe, test } = long;
 
 const sockets = [];
 afterEach(() => {

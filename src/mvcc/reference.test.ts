@@ -6,7 +6,8 @@ import { expect, test } from "bun:test";
 import { copyFileSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { describeWithReference, referenceProgram } from "../../test/support/reference.ts";
+import { needs } from "../../test/support/marks.ts";
+import { referenceProgram } from "../../test/support/reference.ts";
 import { type Member, startMember } from "../../test/support/reference-etcd.ts";
 import { utf8, utf8Text } from "../base/bytes.ts";
 import { BackendHash, Database } from "../database/index.ts";
@@ -97,7 +98,7 @@ async function expectEqualHashes(etcd: Member, store: Store, database: Database)
   }
 }
 
-describeWithReference("Store beside a real etcd", () => {
+needs("etcd").describe("Store beside a real etcd", () => {
   test("hashes are equal at every revision, before, in and after compactions", async () => {
     const directory = mkdtempSync(join(tmpdir(), "cairn-mvcc-"));
     const etcd = await startMember({ kind: "etcd" });

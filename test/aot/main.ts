@@ -43,7 +43,12 @@ const bun = process.execPath;
 
 /** Returns the output if it is piped, and throws if the command fails. */
 async function run(command, stdout = "inherit") {
-  const env = { ...process.env, CAIRN_BINARY: join(directory, "cairn"), CAIRN_AOT: "1" };
+  const env = {
+    ...process.env,
+    CAIRN_BINARY: join(directory, "cairn"),
+    CAIRN_AOT: "1",
+    CAIRN_SHARE: "1",
+  };
   const child = Bun.spawn(command, { cwd: repositoryDirectory, env, stdout, stderr: "inherit" });
   const output = stdout === "pipe" ? await child.stdout.text() : "";
   assert.ok((await child.exited) === 0, `${output}${command.join(" ")} has failed`);

@@ -114,3 +114,12 @@ test("named exports only", () => {
     .map(({ path }) => path);
   expect(wrong).toEqual([]);
 });
+
+test("only the marks `long` and `needs` skip a test", () => {
+  const wrong = ["src", "test", "build"]
+    .flatMap((folder) => sourceFiles(folder, { tests: true }))
+    .filter(({ path }) => !/^test\/support\/(marks|runner\/runner\.test)\.ts$/.test(path))
+    .filter(({ text }) => /\.skipIf\(|\b(test|describe|concurrent)\.(skip|if|todo)\b/.test(text))
+    .map(({ path }) => path);
+  expect(wrong).toEqual([]);
+});

@@ -1,10 +1,13 @@
 // Write times and automatic compaction while clocks are wrong, on whole members in simulated time.
-import { expect, test } from "bun:test";
+import { expect } from "bun:test";
 import { decodePutRequest, encoded, encodePutRequest } from "../../src/api/index.ts";
 import { utf8 } from "../../src/base/bytes.ts";
+import { long } from "../support/marks.ts";
 import { ClientCall } from "./client-call.ts";
 import { QuietCluster } from "./quiet-cluster.ts";
 import { sendRequest } from "./wire.ts";
+
+const { test } = long;
 
 const DAY_MS = 86_400_000;
 const YEAR_MS = 365 * DAY_MS;

@@ -9,7 +9,7 @@ import { ENTRY_COMMAND } from "../../src/raft/index.ts";
 import { CommandKind, kindOf } from "../../src/state/machine/index.ts";
 import { StateMachine } from "../../src/state/machine/state-machine.ts";
 import { TEST_MS } from "../support/limits.ts";
-import { longTest } from "../support/long-test.ts";
+import { long } from "../support/marks.ts";
 import { expectNoViolation } from "./archive/stage-run.ts";
 import { runLifecycleSeed } from "./lifecycle/run.ts";
 import { FLAG_DRAWS, RandomSettings } from "./random-settings.ts";
@@ -70,7 +70,7 @@ function isPromising({ name, faults, oldCommand, mix, size, settings, durationMs
   return "configure" in faults && mix.ttlPut > 0;
 }
 
-longTest(
+long.test(
   "random simulations apply every kind of log command",
   async () => {
     const missing = new Map(Object.entries(CommandKind).map(([name, kind]) => [kind, name]));

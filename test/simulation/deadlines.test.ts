@@ -1,11 +1,14 @@
 // Keys with a deadline, on whole members in simulated time.
-import { expect, test } from "bun:test";
+import { expect } from "bun:test";
 import { encoded, METHODS } from "../../src/api/index.ts";
 import { utf8 } from "../../src/base/bytes.ts";
 import { forEachSeed, runs } from "../../src/io/testing/test-seed.ts";
+import { long } from "../support/marks.ts";
 import { ClientCall } from "./client-call.ts";
 import { keepAlive } from "./lease-oracle.ts";
 import { QuietCluster } from "./quiet-cluster.ts";
+
+const { test } = long;
 
 const SETTINGS = { electionTimeoutMs: 1000, heartbeatIntervalMs: 100, preVote: true };
 const HOUR_MS = 3_600_000;

@@ -1,12 +1,15 @@
 // Fast failover of whole members, in simulated time.
-import { expect, test } from "bun:test";
+import { expect } from "bun:test";
 import { errTimeoutDueToLeaderFail } from "../../src/api/index.ts";
 import { latin1Bytes } from "../../src/base/bytes.ts";
 import { forEachSeed, runs } from "../../src/io/testing/test-seed.ts";
 import { pendingRange, wholeRange } from "../../src/state/machine/pending-response.ts";
+import { long } from "../support/marks.ts";
 import { CLIENT_CONTEXT, ClientCall } from "./client-call.ts";
 import { QuietCluster } from "./quiet-cluster.ts";
 import { callMember, keyValueOf } from "./wire.ts";
+
+const { test } = long;
 
 const SETTINGS = { electionTimeoutMs: 1000, heartbeatIntervalMs: 100, preVote: true };
 

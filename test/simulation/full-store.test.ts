@@ -3,7 +3,7 @@
 import { expect, test } from "bun:test";
 import { AlarmType, decodeKeyValue, errNoSpace } from "../../src/api/index.ts";
 import { utf8 } from "../../src/base/bytes.ts";
-import { longTest } from "../support/long-test.ts";
+import { long } from "../support/marks.ts";
 import { CLIENT_CONTEXT, ClientCall } from "./client-call.ts";
 import { QuietCluster } from "./quiet-cluster.ts";
 import { createRequest } from "./sim-watcher.ts";
@@ -61,7 +61,7 @@ test("a member with more room leaves the alarm of a full member alone", () => {
   expect(world.runUntil(world.nowMs + 1000, isDisarmed)).toBe(false);
 });
 
-longTest("a watcher that does not read cannot delay the compaction of a full store", async () => {
+long.test("a watcher that does not read cannot delay the compaction of a full store", async () => {
   const { quiet, member, write } = started([QUOTA_BYTES]);
   const listener = { context: CLIENT_CONTEXT, sent() {}, receive() {}, ended() {} };
   const stream = new SimStream(quiet.world, member, quiet.world.random("watch"), () => 0, listener);

@@ -1,12 +1,14 @@
 // A leader gives way if writes fail and a test shows that another voter has better links. The folder `links` has more.
-import { expect, test } from "bun:test";
+import { expect } from "bun:test";
 import { errNoLeader } from "../../src/api/index.ts";
 import { utf8 } from "../../src/base/bytes.ts";
 import { TestStream } from "../../src/server/testing/test-call.ts";
-import { hasLongTests, longTest } from "../support/long-test.ts";
+import { long } from "../support/marks.ts";
 import { ClientCall } from "./client-call.ts";
 import { QuietCluster } from "./quiet-cluster.ts";
 import { sendRequest } from "./wire.ts";
+
+const { test } = long;
 
 const TIMEOUT_MS = 7000;
 /** Seconds until a write has timed out, and the probes too. This transport shows no broken connection before. */
@@ -61,7 +63,7 @@ function started(size = 3, overrides = {}) {
   return { quiet, cluster, network, leader, followers, send, put, limit, elections };
 }
 
-test.each(hasLongTests ? ["safe", "lease"] : ["safe"])(
+test.each(["safe", "lease"])(
   "a leader whose entry reaches nobody gives way after its test, with %s reads",
   (readMode) => {
     const { cluster, leader, followers, put, limit, elections } = started(3, { readMode });
@@ -73,7 +75,7 @@ test.each(hasLongTests ? ["safe", "lease"] : ["safe"])(
   },
 );
 
-longTest("a leader gives way if the followers' writes never reach it", () => {
+test("a leader gives way if the followers' writes never reach it", () => {
   const { cluster, leader, followers, put, limit, elections } = started();
   limit(leader, WRONG_MTU);
   expectTimes(
@@ -83,20 +85,17 @@ longTest("a leader gives way if the followers' writes never reach it", () => {
   expect(cluster.leader()).toBe(followers[1]);
 });
 
-longTest(
-  "a leader gives way if a quorum loses its large writes, although small ones succeed",
-  () => {
-    const { leader, followers, put, limit, elections } = started();
-    limit(leader, WRONG_MTU);
-    const write = (step) => {
-      put(leader, SMALL);
-      for (const each of followers) put(each, step % 4 === 0 ? LARGE : SMALL);
-    };
-    expectTimes(elections(40, write), [TESTED]);
-  },
-);
+test("a leader gives way if a quorum loses its large writes, although small ones succeed", () => {
+  const { leader, followers, put, limit, elections } = started();
+  limit(leader, WRONG_MTU);
+  const write = (step) => {
+    put(leader, SMALL);
+    for (const each of followers) put(each, step % 4 === 0 ? LARGE : SMALL);
+  };
+  expectTimes(elections(40, write), [TESTED]);
+});
 
-longTest("a leader gives way if its entries commit, but all of them too late", () => {
+test("a leader gives way if its entries commit, but all of them too late", () => {
   const { network, leader, followers, put, elections } = started();
   for (const { name } of followers) network.limitBulk(leader.name, name, { bytesPerMs: 1 });
   const commit = leader.member.node.commit();
@@ -114,16 +113,13 @@ function alternatingClients({ followers, put }) {
   };
 }
 
-longTest(
-  "a leader gives way if only every large write of clients at the followers times out",
-  () => {
-    const parts = started();
-    parts.limit(parts.leader, WRONG_MTU);
-    expectTimes(parts.elections(60, alternatingClients(parts)), [TESTED]);
-  },
-);
+test("a leader gives way if only every large write of clients at the followers times out", () => {
+  const parts = started();
+  parts.limit(parts.leader, WRONG_MTU);
+  expectTimes(parts.elections(60, alternatingClients(parts)), [TESTED]);
+});
 
-longTest("handovers for lost writes back off too", () => {
+test("handovers for lost writes back off too", () => {
   const { cluster, network, put, elections } = started();
   const write = alternatingClients({ followers: cluster.members, put });
   // The fault follows the leadership, and spares the leader's own writes.
@@ -163,7 +159,7 @@ const REASONS_TO_STAY = {
   "only one follower has the bad link": ({ followers, limit }) => limit(followers[0], WRONG_MTU),
 };
 for (const [reason, arrange] of Object.entries(REASONS_TO_STAY)) {
-  longTest(`a leader stays if ${reason}`, () => {
+  test(`a leader stays if ${reason}`, () => {
     const parts = started();
     const { leader, followers, put, elections } = parts;
     arrange(parts);
@@ -171,7 +167,7 @@ for (const [reason, arrange] of Object.entries(REASONS_TO_STAY)) {
   });
 }
 
-longTest("a leader stays while the quorum needs the snapshot that it is sending", () => {
+test("a leader stays while the quorum needs the snapshot that it is sending", () => {
   const short = { catchupEntries: 2, snapshotCount: 5, isCatchupAutomatic: false };
   const { quiet, network, leader, followers, put, elections } = started(3, short);
   followers[0].kill();
@@ -186,7 +182,7 @@ longTest("a leader stays while the quorum needs the snapshot that it is sending"
   expect(write.error.message).toContain("timed out");
 });
 
-longTest("a write that a brief fault has lost causes no handover", () => {
+test("a write that a brief fault has lost causes no handover", () => {
   const { quiet, network, leader, followers, put, limit, elections } = started();
   limit(leader, WRONG_MTU);
   const write = put(followers[0], LARGE);
@@ -195,7 +191,7 @@ longTest("a write that a brief fault has lost causes no handover", () => {
   expect([elections(16), write.error.message]).toEqual([[], expect.stringContaining("timed out")]);
 });
 
-longTest("fruitless handovers back off in the whole cluster, until writes succeed", () => {
+test("fruitless handovers back off in the whole cluster, until writes succeed", () => {
   const { cluster, network, put, limit, elections } = started();
   const write = () => cluster.members.map((each) => put(each, LARGE));
   for (const each of cluster.members) limit(each, STARVED);
@@ -258,7 +254,7 @@ test("a follower that hears the leader but cannot reach it sends its clients awa
   expect(write.error).toBeNull();
 });
 
-longTest("a healthy cluster exchanges no progress reports", () => {
+test("a healthy cluster exchanges no progress reports", () => {
   const { cluster, put, elections } = started();
   for (const { member } of cluster.members)
     member.parts.peerRequests.register("progress", () => expect.unreachable());

@@ -1,5 +1,5 @@
 // A member that is cut off makes etcd's Go client retry elsewhere, and never applies a call that it has sent on.
-import { expect, test } from "bun:test";
+import { expect } from "bun:test";
 import {
   errContextCanceled,
   errContextDeadlineExceeded,
@@ -7,8 +7,11 @@ import {
 } from "../../src/api/index.ts";
 import { utf8 } from "../../src/base/bytes.ts";
 import { newTestCall } from "../../src/server/testing/test-call.ts";
+import { long } from "../support/marks.ts";
 import { QuietCluster } from "./quiet-cluster.ts";
 import { sendRequest } from "./wire.ts";
+
+const { test } = long;
 
 const key = utf8("k");
 const FAULT_MS = 20_000;

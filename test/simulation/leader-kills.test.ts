@@ -1,6 +1,9 @@
-import { expect, test } from "bun:test";
+import { expect } from "bun:test";
 import { forEachSeed, runs } from "../../src/io/testing/test-seed.ts";
+import { long } from "../support/marks.ts";
 import { LeaderKills } from "./leader-kills.ts";
+
+const { test } = long;
 
 const SEEDS = Number(process.env.CAIRN_SIM_SEEDS ?? runs(4));
 const sizeOf = (seed: number): number => (seed % 4 === 0 ? 5 : 3);

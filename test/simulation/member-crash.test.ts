@@ -1,7 +1,7 @@
 // A whole member on a disk that loses power at any operation: every acknowledged write survives, nothing that was
 // not asked for appears, the revision never goes back, and a second restart finds the same state as the first.
 
-import { expect, spyOn, test } from "bun:test";
+import { expect, spyOn } from "bun:test";
 import { decodeKeyValue, type RangeResponseInit } from "../../src/api/index.ts";
 import { utf8, utf8Text } from "../../src/base/bytes.ts";
 import { newBunDigest } from "../../src/io/bun/index.ts";
@@ -14,7 +14,10 @@ import { forEachSeed, runs } from "../../src/io/testing/test-seed.ts";
 import { Member } from "../../src/server/index.ts";
 import { testMemberOptions } from "../../src/server/testing/stand-ins.ts";
 import { openFiles } from "../../src/server/wiring/member-state.ts";
+import { long } from "../support/marks.ts";
 import { simCall } from "./sim-call.ts";
+
+const { test } = long;
 
 const KEYS = 12;
 const ROUNDS = 6;

@@ -3,7 +3,7 @@
 
 import { expect, test } from "bun:test";
 import { forEachSeed, runs } from "../../src/io/testing/test-seed.ts";
-import { hasLongTests, longTest } from "../support/long-test.ts";
+import { hasLongTests, long } from "../support/marks.ts";
 import { RUN_LIMITS } from "./run-limits.ts";
 import { runSeed } from "./sim-run.ts";
 import { SimWorld } from "./sim-world.ts";
@@ -16,7 +16,7 @@ const JUDGED_KEYS_MIN = runs(100);
 /** Without the long tests, the faults of a run end early. */
 const durationMs = hasLongTests || process.env.CAIRN_SIM_SEEDS ? undefined : 5000;
 
-longTest("a seed is one run: twice the same trace, line by line", () => {
+long.test("a seed is one run: twice the same trace, line by line", () => {
   const both = [1, 2].map(() => {
     const lines: string[] = [];
     const result = runSeed({
@@ -77,7 +77,7 @@ test("clusters keep their promises", () => {
 });
 
 for (const focus of ["deadlines", "full"]) {
-  longTest(`clusters keep their promises in runs with the focus ${focus}`, async () => {
+  long.test(`clusters keep their promises in runs with the focus ${focus}`, async () => {
     let count = 0;
     forEachSeed(FOCUSED_RUNS, (seed) => {
       const { violations, compactions, checkedDeadlines } = runSeed({ seed, focus });
@@ -89,12 +89,12 @@ for (const focus of ["deadlines", "full"]) {
 }
 
 for (const focus of SLOW_FOCUSES) {
-  longTest(`clusters make progress in runs with the focus ${focus}`, async () => {
+  long.test(`clusters make progress in runs with the focus ${focus}`, async () => {
     forEachSeed(4, (seed) => expect(runSeed({ seed, focus }).violations).toEqual([]));
   });
 }
 
-longTest("a machine that is replaced after the faults does not crash in the final checks", () => {
+long.test("a machine that is replaced after the faults does not crash in the final checks", () => {
   expect(runSeed({ seed: 315, focus: "lagging" }).violations).toEqual([]);
 });
 

@@ -3,7 +3,7 @@ import { expect, test } from "bun:test";
 import { errNoLeader } from "../../src/api/index.ts";
 import { utf8 } from "../../src/base/bytes.ts";
 import { TestStream } from "../../src/server/testing/test-call.ts";
-import { longTest } from "../support/long-test.ts";
+import { long } from "../support/marks.ts";
 import { CLIENT_CONTEXT, ClientCall } from "./client-call.ts";
 import { QuietCluster } from "./quiet-cluster.ts";
 import { sendRequest } from "./wire.ts";
@@ -119,7 +119,7 @@ test("members whose syncs all take between 0.5 and 3 seconds stay ready", async 
   }
 });
 
-longTest("five such members also stay ready while their logs begin new segments", async () => {
+long.test("five such members also stay ready while their logs begin new segments", async () => {
   const quiet = new QuietCluster(5, { electionTimeoutMs: 1000, heartbeatIntervalMs: 100 }, 6);
   quiet.start();
   const [leader, { members }] = [quiet.cluster.leader(), quiet.cluster];

@@ -7,7 +7,7 @@ import { faultRound } from "../support/cluster/fault-round.ts";
 import type { FaultName } from "../support/cluster/faults.ts";
 import { snapshotFlags } from "../support/faults/catalog.ts";
 import { TEST_MS } from "../support/limits.ts";
-import { hasLongTests } from "../support/long-test.ts";
+import { long } from "../support/marks.ts";
 import { serverCommand } from "../support/reference-etcd.ts";
 
 const seconds = Number(process.env.CAIRN_CLUSTER_FAULT_SECONDS ?? 0);
@@ -19,7 +19,7 @@ const fixed: readonly FaultName[] = [
   "rolling restart",
 ];
 
-test.skipIf(!hasLongTests && seconds === 0)(
+(seconds > 0 ? test : long.test)(
   "three processes keep their word through kills, cuts, pauses and a rolling restart",
   async () => {
     const result = await faultRound({

@@ -1,12 +1,11 @@
 // A selection from the fault table. The bounds are generous: they separate a cluster that gets over a fault from one
 // that suffers for as long as the fault is held. `npm run bench:faults` compares the figures themselves.
 
-import { expect, test } from "bun:test";
+import { expect } from "bun:test";
 import { buildJudge, VIOLATIONS } from "../support/faults/judge.ts";
 import { judgeCell } from "../support/faults/judged-cell.ts";
-import { hasLongTests } from "../support/long-test.ts";
+import { long } from "../support/marks.ts";
 import { serverCommand } from "../support/reference-etcd.ts";
-import { lacks } from "../support/requirements.ts";
 
 const HOLD_SECONDS = 30;
 const SECONDS_MAX = 22;
@@ -41,7 +40,7 @@ const BOUNDS = {
 const BURST_CELLS = ["isolated/follower", "cannot-be-dialed/follower", "hung-disk/follower"];
 const BURST_BOUNDS = { burstPutPauseSeconds: SECONDS_MAX, hugePutPauseSeconds: SECONDS_MAX };
 
-const canRun = hasLongTests && !lacks("linux", "root", "go-with-etcd", "ip", "strace");
+const { test } = long.needs("linux", "root", "go-with-etcd", "ip", "strace");
 let building;
 
 async function expectWithin(bounds, plan) {
@@ -61,13 +60,11 @@ async function expectWithin(bounds, plan) {
 }
 
 for (const [cell, bounds] of Object.entries(BOUNDS)) {
-  test.concurrent.skipIf(!canRun)(`etcd's Go client gets over ${cell}`, () =>
-    expectWithin(bounds, { cell }),
-  );
+  test.concurrent(`etcd's Go client gets over ${cell}`, () => expectWithin(bounds, { cell }));
 }
 
 // These run after the others, whose bounds leave no room for more load on the machine.
-test.skipIf(!canRun)("no concurrent or large put is applied twice", async () => {
+test("no concurrent or large put is applied twice", async () => {
   await Promise.all(
     BURST_CELLS.map((cell) => expectWithin(BURST_BOUNDS, { cell, hasBursts: true })),
   );

@@ -1,7 +1,6 @@
 import { expect, test } from "bun:test";
-import { cairnExists } from "../support/cairn-command.ts";
 import { TEST_MS } from "../support/limits.ts";
-import { describeLongWithReference } from "../support/long-test.ts";
+import { long } from "../support/marks.ts";
 import { referenceDirectory } from "../support/reference.ts";
 import { etcdVersions } from "./mover/etcd-versions.ts";
 import { moveRound } from "./mover/round.ts";
@@ -9,8 +8,8 @@ import { moveRound } from "./mover/round.ts";
 /** In place with three members, and by following. */
 const seeds = [10, 12];
 
-describeLongWithReference("random moves from etcd to cairn", () => {
-  test.skipIf(!cairnExists())(
+long.needs("etcd").describe("random moves from etcd to cairn", () => {
+  test(
     `lose nothing (seeds ${seeds.join(", ")})`,
     async () => {
       const versions = etcdVersions([referenceDirectory()!]);

@@ -35,11 +35,6 @@ export function cairnCommand(role: CairnRole): string[] {
   return existsSync(sibling) ? [sibling, role] : [binary];
 }
 
-/** Whether there is anything to run yet. */
-export function cairnExists(): boolean {
-  return cairnBinary() !== null || existsSync(join(repositoryDirectory, "src", "cli", "main.ts"));
-}
-
 let isCompiledFresh: boolean | undefined;
 
 /** The compiled program that tests use, or null when they run the sources. */

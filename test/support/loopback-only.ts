@@ -1,8 +1,9 @@
 // Tests that must not be able to reach any other host, such as those that run the credential libraries of the clouds.
 
-import { describe, expect, test } from "bun:test";
+import { describe, expect } from "bun:test";
 import { networkInterfaces } from "node:os";
 import { TEST_MS } from "./limits.ts";
+import { long } from "./marks.ts";
 import { NO_METADATA_SERVICES } from "./no-metadata-services.ts";
 
 const UNSHARE = ["unshare", ...(process.getuid?.() === 0 ? [] : ["--map-root-user"]), "--net"];
@@ -13,17 +14,15 @@ function canIsolate() {
 }
 
 /**
- * Runs a group of tests in a network namespace that has only loopback. The group counts as one test, which runs its
+ * Runs a group of tests in a network namespace that has only loopback. The group counts as one long test, which runs its
  * file again inside the namespace. It is skipped where no namespace can be created.
  */
 export function describeOnLoopback(file, name, body) {
   if (process.env.CAIRN_LOOPBACK_ONLY === "1") {
     expect(Object.keys(networkInterfaces())).toEqual(["lo"]);
     describe(name, body);
-  } else if (!canIsolate()) {
-    test.skip(`${name} (skipped: needs unshare, ip and permission for a network namespace)`, () => {});
   } else {
-    test.concurrent(name, async () => {
+    long.needs({ "a network namespace": canIsolate() }).test.concurrent(name, async () => {
       const child = Bun.spawn({
         cmd: [...ENTER, process.execPath, "test", `--timeout=${TEST_MS}`, file, "-t", name],
         env: { ...process.env, ...NO_METADATA_SERVICES, CAIRN_LOOPBACK_ONLY: "1" },

@@ -93,16 +93,10 @@ export class PrivateDns {
 
 const MOUNT = 'mount --bind "$1" /etc/resolv.conf && shift && exec "$@"';
 
-/** Null where programs can have a name server of their own. */
-export function privateDnsProblem(): string | null {
-  if (process.platform !== "linux") return "needs mount namespaces of Linux";
-  try {
-    const cmd = ["unshare", "-m", "mount", "--bind", "/etc/resolv.conf", "/etc/resolv.conf"];
-    const { exitCode, stderr } = Bun.spawnSync({ cmd });
-    return exitCode === 0 ? null : stderr.toString().trim();
-  } catch (error) {
-    return (error as Error).message;
-  }
+/** Returns whether a program can be given its own /etc/resolv.conf. */
+export function canUsePrivateDns(): boolean {
+  const cmd = ["unshare", "-m", "mount", "--bind", "/etc/resolv.conf", "/etc/resolv.conf"];
+  return Bun.which("unshare") !== null && Bun.spawnSync({ cmd }).success;
 }
 
 function refusalOf(question: Buffer): Buffer {

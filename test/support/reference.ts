@@ -1,10 +1,6 @@
 // Where the real etcd, etcdctl and etcdutl are that tests compare with. Asked by every test that needs
 // them; nothing else knows the place. CAIRN_REFERENCE_DIR wins, then <repository>/.reference/bin.
-//
-// On a build server (CI is set) a missing reference fails the test; elsewhere the test is skipped,
-// counted as skipped, and its name says why.
 
-import { describe, test } from "bun:test";
 import { existsSync } from "node:fs";
 import { join, resolve } from "node:path";
 
@@ -29,18 +25,3 @@ export function referenceProgram(name: ReferenceName): string {
 
 const missingReferenceText =
   "the real etcd, etcdctl and etcdutl are neither in CAIRN_REFERENCE_DIR nor in .reference/bin";
-
-/** `describe` for tests that compare with the real programs. */
-export function describeWithReference(name: string, body: () => void): void {
-  if (referenceDirectory() !== null) {
-    describe(name, body);
-    return;
-  }
-  if (process.env.CI) {
-    test(`${name}: the reference is present`, () => {
-      throw new Error(missingReferenceText);
-    });
-    return;
-  }
-  test.skip(`${name} (skipped: ${missingReferenceText})`, () => {});
-}

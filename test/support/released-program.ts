@@ -8,11 +8,6 @@ import { repositoryDirectory } from "./reference.ts";
 const SOURCES = ["src", "build", "package.json", "tsconfig.json", "bunfig.toml"];
 const releases = join(repositoryDirectory, ".reference", "releases");
 
-/** Returns whether the program of a commit is already built or can be built from this clone. */
-export function hasRelease(commit: string): boolean {
-  return existsSync(join(releases, commit, "cairn")) || hasCommit(commit);
-}
-
 /**
  * Returns the program that a commit builds, or null if this clone does not have the commit. The first call blocks for
  * seconds, so a file with concurrent tests makes it before they start.
@@ -20,7 +15,7 @@ export function hasRelease(commit: string): boolean {
 export function releasedProgram(commit: string): string | null {
   const program = join(releases, commit, "cairn");
   if (existsSync(program)) return program;
-  if (!hasRelease(commit)) return null;
+  if (!hasCommit(commit)) return null;
   const sources = join(releases, `${commit}.${process.pid}`);
   try {
     extractRelease(commit, SOURCES, sources);

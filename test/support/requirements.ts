@@ -1,27 +1,42 @@
-// Lets a test declare what it needs beyond the tools that .ci/portable provides.
+// What a test may need beyond the tools that .ci/portable provides.
 
 import { existsSync } from "node:fs";
 import { hasProgram } from "./other-program.ts";
+import { referenceDirectory } from "./reference.ts";
+import { hasCommit } from "./released-program.ts";
 
 /** Whether this is Linux with a complete /proc, which some sandboxes lack. */
-export const isLinux =
+const isLinux =
   process.platform === "linux" && ["/proc/meminfo", "/proc/self/limits"].every(existsSync);
 
 /** Where helpers look up processes on Linux. .ci/portable hides /proc, and provides neither a Mac's ps nor its lsof. */
 export const PROC = process.env.CAIRN_TEST_PROC ?? "/proc";
 
-function isMet(requirement: string): boolean {
-  if (requirement === "linux") return isLinux;
-  if (requirement === "root") return process.getuid?.() === 0;
-  return hasProgram(requirement);
+/**
+ * One of the names below, `commit HASH` for an earlier release, or the name of a program. Anything else is an object that
+ * says whether it is there, such as `{ "a loop device": existsSync("/dev/loop-control") }`.
+ */
+export type Requirement = string | Readonly<Record<string, boolean>>;
+
+const NAMED = {
+  /** Includes /proc and GNU's options. */
+  linux: () => isLinux,
+  "a Linux kernel": () => process.platform === "linux",
+  POSIX: () => process.platform !== "win32",
+  root: () => process.getuid?.() === 0,
+  /** The reference, with its etcdctl and etcdutl. */
+  etcd: () => referenceDirectory() !== null,
+};
+
+function isMet(name: string): boolean {
+  if (name.startsWith("commit ")) return hasCommit(name.slice("commit ".length));
+  return NAMED[name]?.() ?? hasProgram(name);
 }
 
-/**
- * Returns whether a requirement is missing, and prints which: `test.skipIf(lacks("linux", "curl"))`. A requirement is
- * "linux", which includes GNU's options, "root" or the name of a program. A complete run fails instead of skipping.
- */
-export function lacks(...requirements: string[]): boolean {
-  const missing = requirements.filter((requirement) => !isMet(requirement));
-  if (missing.length > 0) console.log(`skipping tests that need ${missing.join(" and ")}`);
-  return missing.length > 0;
+/** Returns the names of the requirements that this machine does not meet. */
+export function missingOf(requirements: readonly Requirement[]): string[] {
+  return requirements
+    .flatMap((each) => (typeof each === "string" ? [[each, isMet(each)]] : Object.entries(each)))
+    .filter(([, isThere]) => !isThere)
+    .map(([name]) => name);
 }

@@ -1,6 +1,7 @@
 // A restored cluster that nobody promoted: when it keeps the current timeline from being chosen, and when not.
 
-import { beforeEach, expect, test } from "bun:test";
+import { beforeEach, expect } from "bun:test";
+import { long } from "../../../test/support/marks.ts";
 import {
   encodeLeaseGrantRequest,
   encodeLeaseRevokeRequest,
@@ -24,6 +25,8 @@ import { recordVerdicts } from "./copies.ts";
 import { readCatalog } from "./read-catalog.ts";
 import { maySucceed } from "./succession.ts";
 import { awaitingPromotion } from "./unpromoted.ts";
+
+const { test } = long;
 
 const OPERATOR = { id: "operator", host: "laptop", isSynced: false };
 

@@ -1,6 +1,7 @@
 // Random histories of promotions, rollbacks and removals. A restore must return what really served, or refuse.
 
-import { expect, test } from "bun:test";
+import { expect } from "bun:test";
+import { long } from "../../../test/support/marks.ts";
 import { decodeKeyValue } from "../../api/index.ts";
 import { utf8Text } from "../../base/bytes.ts";
 import type { Database } from "../../database/index.ts";
@@ -24,6 +25,8 @@ import { markCurrent, readCurrent, retireTimeline } from "./current-timeline.ts"
 import { locateOwn } from "./locate-moment.ts";
 import { ownTimelines } from "./own-timeline.ts";
 import { readCatalog, surveyCatalog } from "./read-catalog.ts";
+
+const { test } = long;
 
 const OPERATOR = { id: "operator", host: "laptop", isSynced: false };
 const SEEDS = runs(40);

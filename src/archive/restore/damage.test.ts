@@ -1,6 +1,7 @@
 // Objects are gone or damaged. Whatever the others still hold must come back.
 
-import { beforeEach, expect, test } from "bun:test";
+import { beforeEach, expect } from "bun:test";
+import { long } from "../../../test/support/marks.ts";
 import { concatBytes } from "../../base/bytes.ts";
 import { storedRuns } from "../../bbolt/testing/edit-pages.ts";
 import { DatabaseImage } from "../../database/index.ts";
@@ -19,6 +20,8 @@ import { BaseWriter } from "../writer/base-writer.ts";
 import { PageCheck } from "./page-check.ts";
 import { restoreDatabase } from "./restore-database.ts";
 import { verifyTimeline } from "./verify.ts";
+
+const { test } = long;
 
 let fixture: ArchiveFixture;
 let member: ArchivingMember;

@@ -1,20 +1,22 @@
 // Runs the `cairn bench` executable: each workload for a moment against a cairn, and the disk
 // benchmark.
 
-import { afterAll, beforeAll, expect, test } from "bun:test";
+import { afterAll, expect } from "bun:test";
 import { mkdtempSync, readdirSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { cairnCommand } from "../../../test/support/cairn-command.ts";
 import { CertificateDirectory, makeAuthority } from "../../../test/support/certificates.ts";
+import { long } from "../../../test/support/marks.ts";
 import { type Member, startMember } from "../../../test/support/reference-etcd.ts";
 import { until } from "../../../test/support/until.ts";
 
-let member: Member | undefined;
-let directory = "";
+const { test } = long;
 
-beforeAll(async () => {
-  directory = mkdtempSync(join(tmpdir(), "cairn-test-bench-"));
+let member: Member | undefined;
+const directory = mkdtempSync(join(tmpdir(), "cairn-test-bench-"));
+
+long.beforeAll(async () => {
   member = await startMember({ kind: "cairn" });
 });
 

@@ -15,7 +15,7 @@ import {
 } from "node:fs";
 import { join } from "node:path";
 import { CertificateDirectory, makeAuthority } from "../../../test/support/certificates.ts";
-import { hasLongTests } from "../../../test/support/long-test.ts";
+import { long } from "../../../test/support/marks.ts";
 import { runCommand } from "../args/index.ts";
 import { certificateProgram } from "./index.ts";
 
@@ -172,7 +172,7 @@ test("an expired authority is renewed together with its certificates, in any ord
   expect((await run(`verify ${both}`, "expired")).code).toBe(0);
 });
 
-const opensslTest = test.skipIf(!hasLongTests || Bun.which("openssl") === null);
+const opensslTest = long.needs("openssl").test;
 const CA = "basicConstraints=critical,CA:TRUE,pathlen:1\nkeyUsage=keyCertSign\n";
 const BY_SERIAL = "authorityKeyIdentifier=keyid,issuer:always\n";
 

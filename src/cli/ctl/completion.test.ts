@@ -1,5 +1,6 @@
 import { expect, test } from "bun:test";
-import { describeWithReference, referenceProgram } from "../../../test/support/reference.ts";
+import { needs } from "../../../test/support/marks.ts";
+import { referenceProgram } from "../../../test/support/reference.ts";
 import { type Program, runCommand } from "../args/index.ts";
 import type { ControlContext } from "./context.ts";
 import { controlProgram } from "./run-control.ts";
@@ -38,7 +39,7 @@ const QUESTIONS = [
 const DIFFERENT =
   /^(?:check|cluster|config|copy|diff|doctor|downgrade|export|history|import|migrate|move|options|quota|replace|restore|search|top|undelete|--at|--archive(?:-[a-z]+)*|--timeline|--(?:min|max)-(?:create|mod)-rev|--stream|--decode|--show-managed-fields|--tree|--depth|--separator|--output-version|--auth-jwt-token|--max-re(?:cv|quest)-bytes)\n/gm;
 
-describeWithReference("completion of etcdctl's words", () => {
+needs("etcd").describe("completion of etcdctl's words", () => {
   test("the same words as the real one", async () => {
     for (const question of QUESTIONS) {
       const words = question.split(" ").map((word) => (word === "|" ? "" : word));

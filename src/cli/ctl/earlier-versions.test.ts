@@ -1,9 +1,9 @@
 // What undelete, diff and import say and do when earlier versions are missing, expired or large.
 import { afterAll, beforeAll, expect, test } from "bun:test";
-import { describeLong } from "../../../test/support/long-test.ts";
+import { long } from "../../../test/support/marks.ts";
 import { startControlMember } from "./testing/control-member.ts";
 
-describeLong("earlier versions", () => {
+long.describe("earlier versions", () => {
   let member;
   beforeAll(async () => {
     member = await startControlMember("--max-request-bytes=4Mi");

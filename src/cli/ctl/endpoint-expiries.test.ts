@@ -4,13 +4,13 @@
 import { afterAll, beforeAll, expect, test } from "bun:test";
 import { CertificateDirectory, makeAuthority } from "../../../test/support/certificates.ts";
 import { TEST_MS } from "../../../test/support/limits.ts";
-import { describeWithReference } from "../../../test/support/reference.ts";
+import { needs } from "../../../test/support/marks.ts";
 import { type Member, startMember } from "../../../test/support/reference-etcd.ts";
 import { runOurs, runReference } from "./testing/reference-program.ts";
 
 const DAY_MS = 24 * 3600 * 1000;
 
-describeWithReference("certificates in endpoint status", () => {
+needs("etcd").describe("certificates in endpoint status", () => {
   const files = new CertificateDirectory();
   const notAfter = new Date(Math.floor(Date.now() / 1000) * 1000 + 20.5 * DAY_MS);
   const date = notAfter.toISOString().replace(".000Z", "Z");

@@ -4,7 +4,7 @@ import { afterAll, beforeAll, expect, test } from "bun:test";
 import fc from "fast-check";
 import { cairnCommand, OUTPUT_OF_REFERENCE } from "../../../test/support/cairn-command.ts";
 import { WAIT_MS } from "../../../test/support/limits.ts";
-import { describeLongWithReference } from "../../../test/support/long-test.ts";
+import { long } from "../../../test/support/marks.ts";
 import { referenceProgram } from "../../../test/support/reference.ts";
 import { startMember } from "../../../test/support/reference-etcd.ts";
 import { testSeed } from "../../io/testing/test-seed.ts";
@@ -50,7 +50,7 @@ const transaction = joined(
   inputEnd,
 );
 
-describeLongWithReference("standard input of etcdctl", () => {
+long.needs("etcd").describe("standard input of etcdctl", () => {
   let sides;
 
   beforeAll(async () => {

@@ -5,7 +5,7 @@ import { afterAll, beforeAll, expect, test } from "bun:test";
 import { spawn } from "node:child_process";
 import { cairnCommand, OUTPUT_OF_REFERENCE } from "../../../test/support/cairn-command.ts";
 import { TEST_MS, WAIT_MS } from "../../../test/support/limits.ts";
-import { describeLongWithReference } from "../../../test/support/long-test.ts";
+import { long } from "../../../test/support/marks.ts";
 import { referenceProgram } from "../../../test/support/reference.ts";
 import { type Member, startMember } from "../../../test/support/reference-etcd.ts";
 import { until } from "../../../test/support/until.ts";
@@ -177,7 +177,7 @@ const scenarios: Readonly<Record<string, Scenario>> = {
   },
 };
 
-describeLongWithReference("etcdctl lock and elect", () => {
+long.needs("etcd").describe("etcdctl lock and elect", () => {
   let members: Member[] = [];
   let pairs: Pair[] = [];
 

@@ -5,7 +5,7 @@ import { afterAll, beforeAll, expect, test } from "bun:test";
 import { spawn } from "node:child_process";
 import { cairnCommand } from "../../../test/support/cairn-command.ts";
 import { TEST_MS } from "../../../test/support/limits.ts";
-import { describeLongWithReference } from "../../../test/support/long-test.ts";
+import { long } from "../../../test/support/marks.ts";
 import { referenceProgram } from "../../../test/support/reference.ts";
 import { type Member, startMember } from "../../../test/support/reference-etcd.ts";
 import { until } from "../../../test/support/until.ts";
@@ -17,7 +17,7 @@ const MEBI = 1024 * 1024;
 
 type Contents = Readonly<Record<string, string>>;
 
-describeLongWithReference("etcdctl make-mirror", () => {
+long.needs("etcd").describe("etcdctl make-mirror", () => {
   let members: Member[] = [];
   let source: Client;
   let destination: Client;

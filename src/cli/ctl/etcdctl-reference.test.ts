@@ -7,10 +7,8 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { endLastChangeAt } from "../../../test/conformance/differential/member-changes.ts";
-import { cairnExists } from "../../../test/support/cairn-command.ts";
 import { TEST_MS } from "../../../test/support/limits.ts";
-import { hasLongTests, longTest } from "../../../test/support/long-test.ts";
-import { describeWithReference } from "../../../test/support/reference.ts";
+import { long, needs } from "../../../test/support/marks.ts";
 import { type Member, type MemberKind, startMember } from "../../../test/support/reference-etcd.ts";
 import { isTried } from "../../io/testing/test-seed.ts";
 import * as lists from "./testing/invocations.ts";
@@ -31,7 +29,7 @@ interface Subject {
   readonly name: string;
   readonly server: MemberKind;
   readonly run: Runner;
-  readonly isSkipped?: boolean;
+  readonly isLong?: boolean;
 }
 
 function compareSubject(
@@ -39,7 +37,7 @@ function compareSubject(
   tests: Readonly<Record<string, readonly Row[]>>,
   longTests: typeof tests = {},
 ): void {
-  describe.skipIf(subject.isSkipped === true)(subject.name, () => {
+  (subject.isLong ? long.describe : describe)(subject.name, () => {
     let reference: Member;
     let tested: Member;
     let count = 0;
@@ -99,7 +97,7 @@ function compareSubject(
     for (const [name, rows] of Object.entries(tests)) {
       test(name, () => compareRows(rows), TEST_MS);
     }
-    for (const [name, rows] of Object.entries(longTests)) longTest(name, () => compareRows(rows));
+    for (const [name, rows] of Object.entries(longTests)) long.test(name, () => compareRows(rows));
   });
 }
 
@@ -141,7 +139,7 @@ const withoutOutput: Runner = async (invocation, endpoint) => {
   return { stdout: (await runReference(invocation, endpoint)).stdout, stderr, code };
 };
 
-describeWithReference("etcdctl", () => {
+needs("etcd").describe("etcdctl", () => {
   const keyValue = { "keys and values": lists.KEY_VALUE, transactions: lists.TRANSACTIONS };
   const maintenance = {
     maintenance: lists.MAINTENANCE,
@@ -162,18 +160,17 @@ describeWithReference("etcdctl", () => {
       name: "bad flags of our etcdctl",
       server: "etcd",
       run: withoutOutput,
-      isSkipped: !hasLongTests,
+      isLong: true,
     },
     { "bad flags": lists.BAD_FLAGS },
   );
-  const isSkipped = !hasLongTests || !cairnExists();
   compareSubject(
-    { name: "the real etcdctl on cairn", server: "cairn", run: runReference, isSkipped },
+    { name: "the real etcdctl on cairn", server: "cairn", run: runReference, isLong: true },
     { ...keyValue, ...maintenance },
   );
   // The two comparisons above already cover keys and transactions.
   compareSubject(
-    { name: "our etcdctl on cairn", server: "cairn", run: runOurs, isSkipped },
+    { name: "our etcdctl on cairn", server: "cairn", run: runOurs, isLong: true },
     maintenance,
   );
 });

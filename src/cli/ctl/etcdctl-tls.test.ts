@@ -8,7 +8,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type Authority, type Leaf, makeAuthority } from "../../../test/support/certificates.ts";
 import { TEST_MS } from "../../../test/support/limits.ts";
-import { describeWithReference } from "../../../test/support/reference.ts";
+import { needs } from "../../../test/support/marks.ts";
 import { type Member, startMember } from "../../../test/support/reference-etcd.ts";
 import { type Outcome, runOurs, runReference } from "./testing/reference-program.ts";
 
@@ -34,7 +34,7 @@ async function unusableFiles(authority: Authority, client: Leaf): Promise<Record
   };
 }
 
-describeWithReference("etcdctl over TLS", () => {
+needs("etcd").describe("etcdctl over TLS", () => {
   const directory = mkdtempSync(join(tmpdir(), "cairn-ctl-tls-"));
   const file = (name: string) => join(directory, name);
   let member: Member;

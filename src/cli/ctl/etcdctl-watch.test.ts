@@ -6,7 +6,8 @@ import { afterAll, beforeAll, expect, test } from "bun:test";
 import { spawn } from "node:child_process";
 import { cairnCommand, OUTPUT_OF_REFERENCE } from "../../../test/support/cairn-command.ts";
 import { TEST_MS, WAIT_MS } from "../../../test/support/limits.ts";
-import { describeWithReference, referenceProgram } from "../../../test/support/reference.ts";
+import { needs } from "../../../test/support/marks.ts";
+import { referenceProgram } from "../../../test/support/reference.ts";
 import { type Member, startMember } from "../../../test/support/reference-etcd.ts";
 import { utf8 } from "../../base/bytes.ts";
 import { Client } from "../../client/index.ts";
@@ -30,7 +31,7 @@ interface Watching {
   readonly lines: number;
 }
 
-describeWithReference("etcdctl watch", () => {
+needs("etcd").describe("etcdctl watch", () => {
   let member: Member;
 
   beforeAll(async () => {

@@ -1,7 +1,7 @@
 // Compares ids with leading zeros with the real etcdctl, in every command and format that prints
 // ids.
 import { afterAll, beforeAll, expect, test } from "bun:test";
-import { describeWithReference } from "../../../test/support/reference.ts";
+import { needs } from "../../../test/support/marks.ts";
 import { type FakeCall, FakeMember } from "../../client/testing/fake-member.ts";
 import { runOurs, runReference } from "./testing/reference-program.ts";
 
@@ -63,7 +63,7 @@ const FORMATS = ["simple", "json", "fields", "table"];
 /** The real etcdctl crashes in this case. */
 const PANICS = "alarm disarm fields";
 
-describeWithReference("ids that begin with zeros", () => {
+needs("etcd").describe("ids that begin with zeros", () => {
   let fake: FakeMember;
   beforeAll(async () => {
     fake = await FakeMember.start((name: string, _request: unknown, call: FakeCall) =>

@@ -1,7 +1,8 @@
-import { afterAll, expect, test } from "bun:test";
+import { afterAll, expect } from "bun:test";
 import { chownSync, mkdirSync, mkdtempSync, rmSync, statSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { needs } from "../../../test/support/marks.ts";
 import { utf8 } from "../../base/bytes.ts";
 import { TreeFile } from "../../bbolt/index.ts";
 import { BunClock, BunDisk, newBunDigest } from "../../io/bun/index.ts";
@@ -12,7 +13,7 @@ import { controlProgram } from "./run-control.ts";
 const directory = mkdtempSync(join(tmpdir(), "cairn-owner-"));
 afterAll(() => rmSync(directory, { recursive: true }));
 
-test.skipIf(process.getuid?.() !== 0)(
+needs("root").test(
   "a database that root defragments stays the one of the member's user",
   async () => {
     const snap = join(directory, "member", "snap");

@@ -1,5 +1,5 @@
-import { expect, test } from "bun:test";
-import { longTest } from "../../../test/support/long-test.ts";
+import { expect } from "bun:test";
+import { long } from "../../../test/support/marks.ts";
 import {
   errNotSupportedForLearner,
   errTooManyLearners,
@@ -9,6 +9,8 @@ import {
 import { type FakeCall, FakeMember } from "../../client/testing/fake-member.ts";
 import { nextStep } from "./member-replace.ts";
 import { runOurs } from "./testing/reference-program.ts";
+
+const { test } = long;
 
 const OLD = 1n;
 const URLS = ["http://new:2380"];
@@ -56,7 +58,7 @@ test("who was removed may be asked for the members, and does not answer", async 
   expect(code).toBe(0);
 });
 
-longTest("a member that does not answer is removed before the new one is added", async () => {
+test("a member that does not answer is removed before the new one is added", async () => {
   const dead = await FakeMember.start(() => {});
   await dead.stop();
   const old = { ...member(OLD, "http://old:2380"), clientURLs: [`http://${dead.endpoint}`] };

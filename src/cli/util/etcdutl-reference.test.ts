@@ -16,7 +16,8 @@ import {
 import { join } from "node:path";
 import { OUTPUT_OF_REFERENCE } from "../../../test/support/cairn-command.ts";
 import { TEST_MS } from "../../../test/support/limits.ts";
-import { describeWithReference, referenceProgram } from "../../../test/support/reference.ts";
+import { needs } from "../../../test/support/marks.ts";
+import { referenceProgram } from "../../../test/support/reference.ts";
 import { type Member, startMember } from "../../../test/support/reference-etcd.ts";
 import { utf8 } from "../../base/bytes.ts";
 import { Client } from "../../client/index.ts";
@@ -55,7 +56,7 @@ async function compare(...args: readonly string[]): Promise<Outcome> {
   return outcome;
 }
 
-describeWithReference("etcdutl", () => {
+needs("etcd").describe("etcdutl", () => {
   let member: Member;
   let memberHash = 0;
   const file = (name: string) => join(member.directory, name);

@@ -1,4 +1,5 @@
-import { expect, test } from "bun:test";
+import { expect } from "bun:test";
+import { long } from "../../../test/support/marks.ts";
 import { until } from "../../../test/support/until.ts";
 import type { LeaseKeepAliveRequest } from "../../api/index.ts";
 import { BunClock } from "../../io/bun/index.ts";
@@ -7,6 +8,8 @@ import { SimClock } from "../../io/testing/sim-clock.ts";
 import { type Caller, Client } from "../index.ts";
 import { FakeMember } from "../testing/fake-member.ts";
 import { keepLeaseAlive, renewLease } from "./lease-keeper.ts";
+
+const { test } = long;
 
 /** Renews until the lease ends; what the member answers to each request comes from `answers`. */
 async function keep(

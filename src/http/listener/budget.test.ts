@@ -1,5 +1,5 @@
 /** Clients that ask for much and read nothing, against a process-wide budget, over real sockets. */
-import { afterEach, expect, test } from "bun:test";
+import { afterEach, expect } from "bun:test";
 import * as http2 from "node:http2";
 import * as net from "node:net";
 import {
@@ -9,11 +9,14 @@ import {
   rawCall,
   startFixture,
 } from "../../../test/support/grpc-fixture.ts";
+import { long } from "../../../test/support/marks.ts";
 import { until } from "../../../test/support/until.ts";
 import type { RangeRequest, RangeResponseInit, UnaryCall } from "../../api/index.ts";
 import { BunClock } from "../../io/bun/index.ts";
 import { ByteBudget, OutputPool } from "../index.ts";
 import { testApplication } from "../testing/application.ts";
+
+const { test } = long;
 
 const RANGE = "/etcdserverpb.KV/Range";
 const MEBI = 1024 * 1024;

@@ -1,5 +1,6 @@
 /** Compares the audit log with the history of the keys, for requests to both the HTTP API and etcd's API. */
-import { expect, test } from "bun:test";
+import { expect } from "bun:test";
+import { long } from "../../../test/support/marks.ts";
 import { EventEventType } from "../../api/index.ts";
 import { utf8, utf8Text } from "../../base/bytes.ts";
 import { EtcdClient, MemberCaller } from "../../client/index.ts";
@@ -7,6 +8,8 @@ import { SeededRandom } from "../../io/testing/seeded-random.ts";
 import { testSeed } from "../../io/testing/test-seed.ts";
 import { secured } from "../../server/testing/auth-world.ts";
 import { setup } from "./testing/rest-setup.ts";
+
+const { test } = long;
 
 const PASSWORDS = { root: "secret", ann: "word", bob: "b" };
 const basic = (user) => ({ authorization: `Basic ${btoa(`${user}:${PASSWORDS[user]}`)}` });

@@ -1,6 +1,7 @@
 // Compares the deadline of every version with a model, on a whole member in simulated time.
-import { expect, test } from "bun:test";
+import { expect } from "bun:test";
 import fc from "fast-check";
+import { long } from "../../../test/support/marks.ts";
 import { decodeCompactionRequest, encodeCompactionRequest, encoded } from "../../api/index.ts";
 import { utf8, utf8Text } from "../../base/bytes.ts";
 import { runs, testSeed } from "../../io/testing/test-seed.ts";
@@ -8,6 +9,8 @@ import { MemberWorld } from "../../server/testing/member-world.ts";
 import { newTestCall } from "../../server/testing/test-call.ts";
 import { exportKeys, httpStore, scan, undelete } from "../../transfer/index.ts";
 import { setup } from "./testing/rest-setup.ts";
+
+const { test } = long;
 
 /** Time passes in whole steps, and every TTL ends in the middle of one. */
 const STEP_MS = 10_000;

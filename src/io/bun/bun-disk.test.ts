@@ -2,6 +2,7 @@ import { afterAll, expect, spyOn, test } from "bun:test";
 import { chownSync, mkdirSync, mkdtempSync, rmSync, statSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { needs } from "../../../test/support/marks.ts";
 import { DiskError } from "../disk.ts";
 import { BunDisk } from "./bun-disk.ts";
 import { libc } from "./libc.ts";
@@ -25,23 +26,28 @@ test("BunDisk writes at a position, reads back, syncs, preallocates and truncate
   file.close();
 });
 
-test.skipIf(libc() === null)("only a failed sync drops the cached pages of a file", async () => {
-  using drop = spyOn(libc(), "dropCachedPages");
-  const file = new BunDisk().open(join(directory, "unsynced"), { create: true });
-  file.syncNow();
-  expect(await new Promise((resolve) => file.sync(resolve))).toBeNull();
-  expect(drop).not.toHaveBeenCalled();
-  const cause = Object.assign(new Error("no space left on device"), { code: "ENOSPC" });
-  using _sync = spyOn(platformFiles, "sync").mockImplementation((_, done) => done(cause));
-  using _syncNow = spyOn(platformFiles, "syncNow").mockImplementation(() => {
-    throw cause;
-  });
-  // The callback may end the process.
-  expect(await new Promise((resolve) => file.sync(() => resolve(drop.mock.calls.length)))).toBe(1);
-  expect(() => file.syncNow()).toThrow(DiskError);
-  expect(drop).toHaveBeenCalledTimes(2);
-  file.close();
-});
+needs({ libc: libc() !== null }).test(
+  "only a failed sync drops the cached pages of a file",
+  async () => {
+    using drop = spyOn(libc(), "dropCachedPages");
+    const file = new BunDisk().open(join(directory, "unsynced"), { create: true });
+    file.syncNow();
+    expect(await new Promise((resolve) => file.sync(resolve))).toBeNull();
+    expect(drop).not.toHaveBeenCalled();
+    const cause = Object.assign(new Error("no space left on device"), { code: "ENOSPC" });
+    using _sync = spyOn(platformFiles, "sync").mockImplementation((_, done) => done(cause));
+    using _syncNow = spyOn(platformFiles, "syncNow").mockImplementation(() => {
+      throw cause;
+    });
+    // The callback may end the process.
+    expect(await new Promise((resolve) => file.sync(() => resolve(drop.mock.calls.length)))).toBe(
+      1,
+    );
+    expect(() => file.syncNow()).toThrow(DiskError);
+    expect(drop).toHaveBeenCalledTimes(2);
+    file.close();
+  },
+);
 
 test("BunDisk gives more buffers than one system call takes in order", () => {
   const file = new BunDisk().open(join(directory, "many"), { create: true });
@@ -159,7 +165,7 @@ test("BunDisk makes the names of all new directories durable", () => {
   expect(synced).toHaveLength(3);
 });
 
-test.skipIf(process.getuid?.() !== 0)(
+needs("root").test(
   "BunDisk gives what root makes in somebody's directory to them, when it is told so",
   () => {
     const home = join(directory, "home");

@@ -1,4 +1,4 @@
-import { afterAll, expect, spyOn, test } from "bun:test";
+import { afterAll, expect, spyOn } from "bun:test";
 import * as fs from "node:fs";
 import {
   closeSync,
@@ -16,14 +16,14 @@ import {
 } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { lacks } from "../../../test/support/requirements.ts";
+import { needs } from "../../../test/support/marks.ts";
 import { BunDisk } from "./bun-disk.ts";
 import { waitForFreedSpace } from "./free-space.ts";
 
 const directory = realpathSync(mkdtempSync(join(tmpdir(), "cairn-free-space-")));
 afterAll(() => rmSync(directory, { recursive: true }));
 const disk = new BunDisk();
-const onLinux = test.skipIf(lacks("linux"));
+const onLinux = needs("linux").test;
 
 function create(name, sizeBytes = 2 << 20) {
   const path = join(directory, name);
@@ -65,12 +65,15 @@ onLinux.each([
 
 const isOnExt4OrXfs = [0xef53, 0x58465342].includes(fs.statfsSync(directory).type);
 
-test.skipIf(!isOnExt4OrXfs)("a removed file shrinks in steps of 2 MiB", async () => {
-  using truncate = spyOn(fs, "ftruncate");
-  disk.remove(create("steps", 5 << 20));
-  await waitForFreedSpace();
-  expect(truncate.mock.calls.map(([, sizeBytes]) => sizeBytes)).toEqual([3 << 20, 1 << 20, 0]);
-});
+needs({ "ext4 or XFS": isOnExt4OrXfs }).test(
+  "a removed file shrinks in steps of 2 MiB",
+  async () => {
+    using truncate = spyOn(fs, "ftruncate");
+    disk.remove(create("steps", 5 << 20));
+    await waitForFreedSpace();
+    expect(truncate.mock.calls.map(([, sizeBytes]) => sizeBytes)).toEqual([3 << 20, 1 << 20, 0]);
+  },
+);
 
 onLinux("a removed file stays whole for its readers and other names", async () => {
   const reader = openSync(create("read"), "r");

@@ -1,14 +1,15 @@
-import { afterAll, expect, test } from "bun:test";
+import { afterAll, expect } from "bun:test";
 import { closeSync, mkdtempSync, openSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { needs } from "../../../test/support/marks.ts";
 import { libc } from "./libc.ts";
 import { datagramReceiver } from "./testing/datagram-receiver.ts";
 
 const directory = mkdtempSync(join(tmpdir(), "cairn-libc-"));
 afterAll(() => rmSync(directory, { recursive: true }));
 
-const onLinux = test.skipIf(process.platform !== "linux");
+const onLinux = needs("a Linux kernel").test;
 
 onLinux("sendDatagram reaches a socket by its path, or by a name without a file", () => {
   for (const name of [join(directory, "notify.sock"), `@cairn-test-${process.pid}`]) {

@@ -2,7 +2,7 @@ import { expect, test } from "bun:test";
 import { once } from "node:events";
 import { readdirSync } from "node:fs";
 import { type AddressInfo, connect, createServer } from "node:net";
-import { lacks } from "../../../test/support/requirements.ts";
+import { needs } from "../../../test/support/marks.ts";
 import { processSample } from "./process-sample.ts";
 
 const BYTES = 60_000;
@@ -17,7 +17,7 @@ async function sendOverLoopback(): Promise<void> {
   server.close();
 }
 
-test.skipIf(lacks("linux"))("processSample reads what Linux tells", async () => {
+needs("linux").test("processSample reads what Linux tells", async () => {
   const before = processSample();
   await sendOverLoopback();
   const after = processSample();

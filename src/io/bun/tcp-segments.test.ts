@@ -1,9 +1,10 @@
-import { expect, test } from "bun:test";
+import { expect } from "bun:test";
 import { once } from "node:events";
 import { connect, createServer } from "node:net";
+import { needs } from "../../../test/support/marks.ts";
 import { countTcpSegments } from "./tcp-segments.ts";
 
-test.skipIf(process.platform !== "linux")("counts the segments of an open connection", async () => {
+needs("a Linux kernel").test("counts the segments of an open connection", async () => {
   await using server = createServer((socket) => socket.pipe(socket)).listen(0, "127.0.0.1");
   await once(server, "listening");
   const socket = connect(server.address().port, "127.0.0.1");

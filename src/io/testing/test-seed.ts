@@ -17,11 +17,11 @@ function readSeed(): number {
 
 /**
  * Fraction of the cases that long tests try: of random runs, and of places where something may happen.
- * CI tries all of them, as `CAIRN_SHARE=1` does.
+ * `CAIRN_SHARE=1` tries all of them.
  */
-export const testShare = Number(process.env.CAIRN_SHARE || (process.env.CI ? 1 : 0.125));
+export const testShare = Number(process.env.CAIRN_SHARE || 0.125);
 
-/** Returns the number of runs for a random test that has `count` on CI. */
+/** Returns the number of runs for a random test that has `count` in the full suite. */
 export function runs(count: number): number {
   return Math.ceil(count * testShare);
 }

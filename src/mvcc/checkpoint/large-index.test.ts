@@ -1,6 +1,6 @@
 /** A checkpoint with many blocks, and the index that is read from it beside one made of all rows. */
 import { expect, test } from "bun:test";
-import { longTest } from "../../../test/support/long-test.ts";
+import { long } from "../../../test/support/marks.ts";
 import { concatBytes, utf8, utf8Text } from "../../base/bytes.ts";
 import type { Database } from "../../database/index.ts";
 import { openTestDatabase } from "../../database/testing/open-test-database.ts";
@@ -104,7 +104,7 @@ test("a checkpoint whose keys are not those of the database is not believed", ()
   expectSame(opened, store, [0]);
 });
 
-longTest("an opened store drops what a compaction after its checkpoint took", () => {
+long.test("an opened store drops what a compaction after its checkpoint took", () => {
   for (const back of [0, 30]) {
     const { store, database } = filled();
     const checkpoint = checkpointSource(checkpointSegment(store));

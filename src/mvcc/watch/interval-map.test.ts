@@ -1,6 +1,6 @@
 import { expect, test } from "bun:test";
 import fc from "fast-check";
-import { longTest } from "../../../test/support/long-test.ts";
+import { long } from "../../../test/support/marks.ts";
 import { runs } from "../../io/testing/test-seed.ts";
 import { IntervalMap, OPEN_END } from "./interval-map.ts";
 
@@ -44,7 +44,7 @@ test("IntervalMap finds what a list of intervals finds, through sets and deletes
   );
 });
 
-longTest("IntervalMap stays flat when intervals come in order", () => {
+long.test("IntervalMap stays flat when intervals come in order", () => {
   const map = new IntervalMap<number>();
   const name = (index: number) => `k${String(index).padStart(6, "0")}`;
   for (let index = 0; index < 50_000; index++) map.set(name(index), name(index + 1), index);

@@ -3,7 +3,7 @@ import { afterEach, expect, test } from "bun:test";
 import * as net from "node:net";
 import { makeAuthority } from "../../../test/support/certificates.ts";
 import { WAIT_MS } from "../../../test/support/limits.ts";
-import { lacks } from "../../../test/support/requirements.ts";
+import { needs } from "../../../test/support/marks.ts";
 import { Listener } from "../../http/index.ts";
 import { BunClock } from "../../io/bun/index.ts";
 import { Background, silentLogger } from "../../io/index.ts";
@@ -97,7 +97,7 @@ test("TLS: both ends verify each other", async () => {
 });
 
 // Other systems have only one loopback address.
-test.skipIf(lacks("linux"))("TLS: a certificate for another host is refused", async () => {
+needs("linux").test("TLS: a certificate for another host is refused", async () => {
   const port = await serve(await identity("member-1"), "127.0.0.2");
   const page = await fetchPeerPage(`https://127.0.0.2:${port}`, "/", await identity("m2"), WAIT_MS);
   expect(page.error).toContain("not 127.0.0.2");

@@ -2,8 +2,9 @@
  * Tests that no answer and no event contains a key that its user may not read, while permissions
  * change.
  */
-import { expect, test } from "bun:test";
+import { expect } from "bun:test";
 import fc from "fast-check";
+import { long } from "../../../test/support/marks.ts";
 import {
   decodeTxnResponse,
   encodeTxnResponse,
@@ -16,6 +17,8 @@ import {
 import { equalBytes, utf8, utf8Text } from "../../base/bytes.ts";
 import { type AuthWorld, secured } from "../testing/auth-world.ts";
 import { FakeWatchCall } from "../watch/testing/watch-fixture.ts";
+
+const { test } = long;
 
 const KEYS = ["a", "b", "c", "d"];
 const key = fc.constantFrom(...KEYS).map(utf8);

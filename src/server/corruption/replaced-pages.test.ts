@@ -1,5 +1,6 @@
 // Replaces each page that a member's database uses by its previous version, and by another page.
-import { expect, test } from "bun:test";
+import { expect } from "bun:test";
+import { long } from "../../../test/support/marks.ts";
 import { runSteps } from "../../base/budget.ts";
 import { equalBytes, utf8 } from "../../base/bytes.ts";
 import { memberPaths } from "../../base/member-paths.ts";
@@ -10,6 +11,8 @@ import type { FaultDisk } from "../../io/testing/fault-disk.ts";
 import { isTried } from "../../io/testing/test-seed.ts";
 import { secured } from "../testing/auth-world.ts";
 import { MemberWorld } from "../testing/member-world.ts";
+
+const { test } = long;
 
 const PAGE_BYTES = 4096;
 const { databasePath } = memberPaths("/data", "");

@@ -1,7 +1,8 @@
 // A response that is read in steps equals one that is read at once, whatever is written or
 // compacted in between, and it stays within its limits.
-import { expect, test } from "bun:test";
+import { expect } from "bun:test";
 import fc from "fast-check";
+import { long } from "../../../test/support/marks.ts";
 import {
   AppliedWriteError,
   decodeRangeRequest,
@@ -41,6 +42,8 @@ import { openMemoryGuard, putKey } from "../testing/stand-ins.ts";
 import { newTestCall } from "../testing/test-call.ts";
 import { encodedResponse } from "./encoded-response.ts";
 import { ResponseReader } from "./response-reader.ts";
+
+const { test } = long;
 
 const KEYS = 2600;
 const ALL = { key: utf8("k"), range_end: utf8("l") };

@@ -1,4 +1,5 @@
-import { expect, test } from "bun:test";
+import { expect } from "bun:test";
+import { long } from "../../../test/support/marks.ts";
 import { MemberInstruments } from "../../api/index.ts";
 import { equalBytes, utf8 } from "../../base/bytes.ts";
 import { CheckpointFile } from "../../database/index.ts";
@@ -10,6 +11,8 @@ import { withBudget } from "../../io/testing/with-budget.ts";
 import { Store, StoreLoader } from "../../mvcc/index.ts";
 import { DatabaseCommitter } from "../background/database-committer.ts";
 import { Checkpointer } from "./checkpointer.ts";
+
+const { test } = long;
 
 function setUp(disk = new FaultDisk()) {
   const clock = new SimClock();

@@ -1,5 +1,6 @@
 // Maintenance that runs or begins while an entry is half applied sees only whole entries.
-import { expect, test } from "bun:test";
+import { expect } from "bun:test";
+import { long } from "../../../test/support/marks.ts";
 import {
   decodePutRequest,
   type HashKVResponseInit,
@@ -12,6 +13,8 @@ import type { KeyValueHashTask, Store } from "../../mvcc/index.ts";
 import { checkpointSegment } from "../../mvcc/testing/checkpoint-bytes.ts";
 import { MemberWorld } from "../testing/member-world.ts";
 import { newTestCall } from "../testing/test-call.ts";
+
+const { test } = long;
 
 const KEYS = 3000;
 const keyOf = (i: number) => `k/${String(i).padStart(5, "0")}`.padEnd(400, ".");

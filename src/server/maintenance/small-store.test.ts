@@ -1,9 +1,12 @@
 // The size of the write-ahead log and of the history of a whole member.
-import { expect, test } from "bun:test";
+import { expect } from "bun:test";
+import { long } from "../../../test/support/marks.ts";
 import { MemberWorld } from "../testing/member-world.ts";
 import { newTestCall } from "../testing/test-call.ts";
 import { Member } from "../wiring/member.ts";
 import { openFiles } from "../wiring/member-state.ts";
+
+const { test } = long;
 
 const WAL = "/data/member/wal";
 const SMALLEST_BYTES = 250_000;

@@ -1,6 +1,6 @@
 // The database file of a whole member that belongs to `open`.
 import { expect, test } from "bun:test";
-import { describeLong } from "../../../test/support/long-test.ts";
+import { long } from "../../../test/support/marks.ts";
 import { MemberWorld } from "../testing/member-world.ts";
 import { newTestCall } from "../testing/test-call.ts";
 
@@ -40,7 +40,7 @@ function afterCompaction(keepsFilesSmall = true) {
   return world;
 }
 
-describeLong("the file of an opened store", () => {
+long.describe("the file of an opened store", () => {
   test("shrinks after each burst, unlike that of a server", () => {
     const [opened, server] = [afterCompaction(), afterCompaction(false)];
     for (const world of [opened, server]) runSeconds(world, 10);

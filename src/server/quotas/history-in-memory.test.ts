@@ -1,4 +1,5 @@
-import { describe, expect, mock, test } from "bun:test";
+import { expect, mock } from "bun:test";
+import { long } from "../../../test/support/marks.ts";
 import {
   decodeRangeRequest,
   encoded,
@@ -8,7 +9,6 @@ import {
 } from "../../api/index.ts";
 import { utf8 } from "../../base/bytes.ts";
 import { SimClock } from "../../io/testing/sim-clock.ts";
-import { testShare } from "../../io/testing/test-seed.ts";
 import { MEMBER_ITSELF } from "../../state/auth/index.ts";
 import { CommandKind } from "../../state/machine/index.ts";
 import { MemberWorld } from "../testing/member-world.ts";
@@ -17,10 +17,10 @@ import { HistoryInMemory } from "./history-in-memory.ts";
 import { gettersOf } from "./testing/getters.ts";
 import { errorOf } from "./testing/writes.ts";
 
+const { describe, test } = long;
+
 const MIB = 1 << 20;
-/** A stored byte counts as this many bytes of memory, so that a quick run copies less data. */
-const WEIGHT = Math.min(8, 1 / testShare);
-const VALUE = "v".repeat(1_000_000 / WEIGHT);
+const VALUE = "v".repeat(1_000_000);
 
 /** Starts a member in memory that rejects writes from 104 MiB on, when its database has about 12 MiB. */
 function start() {
@@ -28,16 +28,13 @@ function start() {
   const options = { compactsWhenFull: true, isInMemory: true, memoryLimitBytes: 128 * MIB, memory };
   const world = new MemberWorld(options).start();
   const { database } = world.member.state.storage;
-  memory.residentBytes = () => memory.otherBytes + WEIGHT * database.inUseBytes();
-  const { account } = world.member.parts;
-  const historyBytes = account.historyMemoryBytes.bind(account);
-  account.historyMemoryBytes = () => WEIGHT * historyBytes();
+  memory.residentBytes = () => memory.otherBytes + database.inUseBytes();
   return { world, memory, database, reclaimer: world.member.parts.reclaimer };
 }
 
 test("the history of one large value gives way among many small keys", () => {
   const { world, reclaimer } = start();
-  for (let i = 0; i < 2000 / WEIGHT; i++) world.put(`small/${i}`);
+  for (let i = 0; i < 2000; i++) world.put(`small/${i}`);
   for (let i = 0; i < 30; i++) expect(errorOf(world, world.put("key", VALUE))).toBeNull();
   expect(reclaimer.compactionCount).toBeGreaterThan(0);
 });
@@ -59,7 +56,7 @@ test("history also gives way to writes that other members have admitted", () => 
     proposer.proposeAs(MEMBER_ITSELF, CommandKind.put, encodePutRequest, request, call);
     errorOf(world, call);
     world.run(200);
-    expect(WEIGHT * database.inUseBytes()).toBeLessThan(16 * MIB);
+    expect(database.inUseBytes()).toBeLessThan(16 * MIB);
   }
 });
 
@@ -163,7 +160,7 @@ test("a full control group shrinks the caches and a long history, but rejects no
     world.run(200);
     if (i < 6) expect(reclaimer.compactionCount).toBe(0);
   }
-  expect(WEIGHT * database.inUseBytes()).toBeLessThan(14 * MIB);
+  expect(database.inUseBytes()).toBeLessThan(14 * MIB);
   expect(guard.refusedCount).toBe(0);
   expect(guard.shares).toEqual({
     ...shares,

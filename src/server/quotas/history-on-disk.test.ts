@@ -1,4 +1,5 @@
-import { describe, expect, mock, test } from "bun:test";
+import { expect, mock } from "bun:test";
+import { long } from "../../../test/support/marks.ts";
 import { utf8 } from "../../base/bytes.ts";
 import { RecordingLogger } from "../../io/testing/recording-logger.ts";
 import { runs } from "../../io/testing/test-seed.ts";
@@ -8,6 +9,8 @@ import { HistoryOnDisk } from "./history-on-disk.ts";
 import { gettersOf } from "./testing/getters.ts";
 import { errorOf, fill, send } from "./testing/writes.ts";
 import { errDiskFull } from "./waiting-writes.ts";
+
+const { describe, test } = long;
 
 const DISK_BYTES = 16 << 20;
 const VALUE = "v".repeat(200_000);

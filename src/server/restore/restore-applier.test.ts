@@ -1,5 +1,6 @@
-import { expect, spyOn, test } from "bun:test";
+import { expect, spyOn } from "bun:test";
 import { setImmediate } from "node:timers/promises";
+import { long } from "../../../test/support/marks.ts";
 import { utf8 } from "../../base/bytes.ts";
 import { MEMBER_ITSELF } from "../../state/auth/index.ts";
 import {
@@ -11,6 +12,8 @@ import type { MemberWorld } from "../testing/member-world.ts";
 import { FakeWatchCall } from "../watch/testing/watch-fixture.ts";
 import { sampleOf } from "../wiring/member-sample.ts";
 import { prepare, request } from "./testing/prepared-restore.ts";
+
+const { test } = long;
 
 /** Proposes a restore entry without a coordinator, and returns its errors. */
 async function propose(world: MemberWorld, restore: RestoreRequest): Promise<string[]> {

@@ -3,13 +3,16 @@
 // the unsynced data. Every start must find a state that the member really had, never a mixture, and
 // never an older one than the log has durably recorded.
 
-import { expect, test } from "bun:test";
+import { expect } from "bun:test";
+import { long } from "../../../test/support/marks.ts";
 import { FaultDisk, PowerCut } from "../../io/testing/fault-disk.ts";
 import { SeededRandom } from "../../io/testing/seeded-random.ts";
 import { forEachSeed, isTried } from "../../io/testing/test-seed.ts";
 import type { LogEntry } from "../../state/machine/index.ts";
 import { RandomEntries } from "../testing/random-entries.ts";
 import { type SentSnapshot, StateFixture, VOTE } from "./testing/state-fixture.ts";
+
+const { test } = long;
 
 const SEEDS = Number(process.env.CAIRN_SNAPSHOT_CRASH_SEEDS ?? 1);
 const SNAPSHOTS = "/data/member/snap";

@@ -1,11 +1,14 @@
-import { describe, expect, test } from "bun:test";
+import { expect } from "bun:test";
 import fc from "fast-check";
+import { long } from "../../../test/support/marks.ts";
 import { errCompacted, errMemoryLimit, errPermissionDenied } from "../../api/index.ts";
 import { STEP_UNITS } from "../../base/budget.ts";
 import { utf8, utf8Text } from "../../base/bytes.ts";
 import { runs } from "../../io/testing/test-seed.ts";
 import { WatchFixture } from "./testing/watch-fixture.ts";
 import { HISTORY_PIN_MS_MAX } from "./watch-limits.ts";
+
+const { describe, test } = long;
 
 const text = (index) => `k${String(index).padStart(6, "0")}`;
 const name = (index) => utf8(text(index));

@@ -1,6 +1,7 @@
 // Tests a whole member from start to stop, also on failing disks: writes that are not on disk are
 // never acknowledged.
-import { expect, test } from "bun:test";
+import { expect } from "bun:test";
+import { long } from "../../../test/support/marks.ts";
 import {
   type DeleteRangeResponseInit,
   decodeRangeRequest,
@@ -14,6 +15,8 @@ import { Membership } from "../../state/cluster/index.ts";
 import { MemberWorld } from "../testing/member-world.ts";
 import { newTestCall } from "../testing/test-call.ts";
 import type { Part } from "./part-list.ts";
+
+const { test } = long;
 
 test("Member starts, serves, stops and starts again with everything", () => {
   const world = new MemberWorld().start();

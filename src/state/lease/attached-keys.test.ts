@@ -1,6 +1,6 @@
 import { expect, test } from "bun:test";
 import fc from "fast-check";
-import { longTest } from "../../../test/support/long-test.ts";
+import { long } from "../../../test/support/marks.ts";
 import { budget } from "../../base/budget.ts";
 import { latin1Bytes, latin1Text, prefixRangeEnd } from "../../base/bytes.ts";
 import { AttachedKeys, type KeyCover } from "./attached-keys.ts";
@@ -43,7 +43,7 @@ test("a check over many ranges is remembered until a key outside of them is atta
   expect(keys.areWithin(1n, cover)).toBe(false);
 });
 
-longTest("keys with the same hash stay apart", () => {
+long.test("keys with the same hash stay apart", () => {
   // Among 300,000 keys, about ten pairs share a 32-bit hash.
   const keys = new AttachedKeys(0);
   const key = new Uint8Array(8);

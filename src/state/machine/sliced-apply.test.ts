@@ -1,5 +1,6 @@
 // One entry is applied in short steps with little memory, and nobody sees a part of it.
-import { describe, expect, test } from "bun:test";
+import { expect } from "bun:test";
+import { long } from "../../../test/support/marks.ts";
 import {
   encodeDeleteRangeRequest,
   encodeLeaseGrantRequest,
@@ -12,6 +13,8 @@ import { FaultDisk } from "../../io/testing/fault-disk.ts";
 import { runs } from "../../io/testing/test-seed.ts";
 import { CommandKind } from "./command.ts";
 import { commandOf, MachineFixture } from "./testing/machine-fixture.ts";
+
+const { describe, test } = long;
 
 const ALL = { key: utf8("k"), range_end: utf8("l") };
 /** The keys have the same total size in every run, so that deleting them spills twice. */

@@ -1,6 +1,7 @@
 // Tests conversions that are cut off after every disk operation: either etcd still finds its log,
 // or the next start of cairn continues. Also tests the refusals, which change nothing.
-import { expect, test } from "bun:test";
+import { expect } from "bun:test";
+import { long } from "../../../test/support/marks.ts";
 import { encoded } from "../../api/index.ts";
 import { utf8 } from "../../base/bytes.ts";
 import type { Database } from "../../database/index.ts";
@@ -22,6 +23,8 @@ import { encodeMember, Membership } from "../../state/cluster/index.ts";
 import type { MemberChange } from "../../state/machine/index.ts";
 import { bootstrap } from "./bootstrap.ts";
 import { takeOverEtcd } from "./take-over.ts";
+
+const { test } = long;
 
 const WAL = "/data/member/wal";
 const SNAPSHOTS = "/data/member/snap";

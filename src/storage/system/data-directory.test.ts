@@ -2,6 +2,7 @@ import { afterAll, expect, test } from "bun:test";
 import { mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
+import { needs } from "../../../test/support/marks.ts";
 import { BunDisk } from "../../io/bun/index.ts";
 import { DiskError, silentLogger, withMethods } from "../../io/index.ts";
 import { prepareDataDirectory } from "./data-directory.ts";
@@ -19,7 +20,7 @@ function directoryOf(...files: string[]): string {
   return directory;
 }
 
-test.skipIf(process.platform === "win32")("a path below a file is refused in etcd's words", () => {
+needs("POSIX").test("a path below a file is refused in etcd's words", () => {
   expect(prepareDataDirectory(new BunDisk(), "/dev/null/x", silentLogger, "new")?.message).toBe(
     "cannot access data directory: mkdir /dev/null/x: not a directory",
   );

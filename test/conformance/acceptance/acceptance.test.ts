@@ -6,7 +6,8 @@ import { normalOutput } from "../../../src/cli/ctl/testing/normal-output.ts";
 import { cairnCommand, OUTPUT_OF_REFERENCE } from "../../support/cairn-command.ts";
 import { CertificateDirectory, makeAuthority } from "../../support/certificates.ts";
 import { TEST_MS, WAIT_MS } from "../../support/limits.ts";
-import { describeWithReference, referenceProgram } from "../../support/reference.ts";
+import { needs } from "../../support/marks.ts";
+import { referenceProgram } from "../../support/reference.ts";
 import {
   freePort,
   type Member,
@@ -44,7 +45,7 @@ const FOREIGN_FAMILIES: readonly RegExp[] = [
   /^etcd_(?:debugging_)?snap_(?:save_|fsync_)/, // snapshot files of version 2's store
 ];
 
-describeWithReference("acceptance", () => {
+needs("etcd").describe("acceptance", () => {
   const files = new CertificateDirectory();
   const members = new Map<MemberKind, Member>();
   const all: Member[] = [];

@@ -5,7 +5,7 @@ import { credentials } from "@grpc/grpc-js";
 import { isTried } from "../../../src/io/testing/test-seed.ts";
 import { CertificateDirectory, makeAuthority } from "../../support/certificates.ts";
 import { TEST_MS } from "../../support/limits.ts";
-import { describeWithReference } from "../../support/reference.ts";
+import { needs } from "../../support/marks.ts";
 import { type Member, startMember } from "../../support/reference-etcd.ts";
 import { ADMIN_FORMS, FORMS } from "./auth-forms.ts";
 import { AuthUsers, verdicts } from "./auth-users.ts";
@@ -16,7 +16,7 @@ import { Side } from "./side.ts";
 /** Users of every shape, and a name that is no user's. */
 const NAMES = ["root", "reader", "two that meet", "certified", "stranger"];
 
-describeWithReference("differential: users by certificate", () => {
+needs("etcd").describe("differential: users by certificate", () => {
   const directory = new CertificateDirectory();
   const members: Member[] = [];
   let sides: AuthUsers[] = [];

@@ -4,7 +4,7 @@
 import { afterAll, beforeAll, expect, test } from "bun:test";
 import { isTried } from "../../../src/io/testing/test-seed.ts";
 import { TEST_MS } from "../../support/limits.ts";
-import { describeWithReference } from "../../support/reference.ts";
+import { needs } from "../../support/marks.ts";
 import type { Member } from "../../support/reference-etcd.ts";
 import { ADMIN_FORMS, type Call, FORMS, type Form } from "./auth-forms.ts";
 import { AuthUsers, textOf, verdicts } from "./auth-users.ts";
@@ -14,7 +14,7 @@ import type { Step } from "./trace.ts";
 
 const CALLERS = 10;
 
-describeWithReference("differential: users, roles and permissions", () => {
+needs("etcd").describe("differential: users, roles and permissions", () => {
   const members: Member[] = [];
   let sides: AuthUsers[] = [];
 
@@ -48,15 +48,18 @@ describeWithReference("differential: users, roles and permissions", () => {
     compareSteps(expected!, seen!);
   });
 
-  test.skipIf(subjectIsReference)("a range stream needs what a range needs", async () => {
-    const cairn = sides[1]!;
-    const ranges = FORMS.filter(({ method }) => method === "Range");
-    const streams = ranges.map(
-      (form): Form => ({ ...form, method: "RangeStream", kind: "stream" }),
-    );
-    const asStreams = await verdicts(cairn, streams);
-    expect(asStreams).toEqual(await verdicts(cairn, ranges));
-  });
+  needs({ "cairn as the subject": !subjectIsReference }).test(
+    "a range stream needs what a range needs",
+    async () => {
+      const cairn = sides[1]!;
+      const ranges = FORMS.filter(({ method }) => method === "Range");
+      const streams = ranges.map(
+        (form): Form => ({ ...form, method: "RangeStream", kind: "stream" }),
+      );
+      const asStreams = await verdicts(cairn, streams);
+      expect(asStreams).toEqual(await verdicts(cairn, ranges));
+    },
+  );
 
   // This one is the last, because it takes users and roles away.
   test("tokens and permissions count as long after each change", async () => {

@@ -2,9 +2,8 @@
 // cairn: the same calls to members in the same roles, the same answers, and the same ends of processes.
 
 import { afterAll, expect, test } from "bun:test";
-import { cairnExists } from "../../support/cairn-command.ts";
 import { TEST_MS } from "../../support/limits.ts";
-import { describeLongWithReference } from "../../support/long-test.ts";
+import { long } from "../../support/marks.ts";
 import { familiesThatDiffer } from "../../support/metric-families.ts";
 import { ClusterRoles } from "./cluster-roles.ts";
 import { compareSteps, subjectIsReference } from "./harness.ts";
@@ -110,15 +109,14 @@ async function metricsOf(world: ClusterRoles): Promise<string> {
   return await answer.text();
 }
 
-describeLongWithReference("differential: membership of a cluster", () => {
+long.needs("etcd").describe("differential: membership of a cluster", () => {
   const worlds: ClusterRoles[] = [];
 
   afterAll(async () => {
     await Promise.all(worlds.map(({ cluster }) => cluster.remove()));
   });
 
-  const run = subjectIsReference || cairnExists() ? test : test.skip;
-  run(
+  test(
     "members join, lead and leave alike",
     async () => {
       const kinds = ["etcd", subjectIsReference ? "etcd" : "cairn"] as const;

@@ -3,9 +3,8 @@
 // proves that the normalisation is stable.
 
 import { afterAll, beforeAll, expect, test } from "bun:test";
-import { cairnExists } from "../../support/cairn-command.ts";
 import { TEST_MS } from "../../support/limits.ts";
-import { describeWithReference } from "../../support/reference.ts";
+import { needs } from "../../support/marks.ts";
 import { type Member, startMember } from "../../support/reference-etcd.ts";
 import { expectedOf } from "./divergence.ts";
 import { Side } from "./side.ts";
@@ -32,11 +31,7 @@ export interface Pair {
 }
 
 export function differentialArea(area: string, cases: Cases, options: AreaOptions = {}): void {
-  if (!subjectIsReference && !cairnExists()) {
-    test.skip(`differential: ${area} (skipped: there is no cairn to run)`, () => {});
-    return;
-  }
-  describeWithReference(`differential: ${area}`, () => {
+  needs("etcd").describe(`differential: ${area}`, () => {
     const members: Member[] = [];
     let pair: Pair;
     let stepCount = 0;

@@ -3,8 +3,7 @@
 import { afterAll, beforeAll, expect, test } from "bun:test";
 import { cairnCommand } from "../../support/cairn-command.ts";
 import { ClusterProcesses } from "../../support/cluster/cluster-processes.ts";
-import { describeLong } from "../../support/long-test.ts";
-import { describeWithProgram } from "../../support/other-program.ts";
+import { long, needs } from "../../support/marks.ts";
 
 const REQUESTS = [
   ["kv/put", '{"key":"YQ==\\n","value":"dm\\r\\nY=\\r\\n"}'],
@@ -44,8 +43,8 @@ function post(path: string, body: string) {
   );
 }
 
-describeLong("the JSON gateway", () =>
-  describeWithProgram("etcd-3.4", "conda-forge's package etcd", "and that of etcd 3.4", () => {
+long.describe("the JSON gateway", () =>
+  needs("etcd-3.4").describe("and that of etcd 3.4", () => {
     beforeAll(async () => {
       for (const command of [["etcd-3.4"], cairnCommand("server")]) {
         clusters.push(await ClusterProcesses.start({ command, size: 1 }));

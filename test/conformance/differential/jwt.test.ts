@@ -7,7 +7,7 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { TEST_MS } from "../../support/limits.ts";
-import { describeLongWithReference } from "../../support/long-test.ts";
+import { long } from "../../support/marks.ts";
 import type { Member } from "../../support/reference-etcd.ts";
 import { FORGED } from "./auth-divergences.ts";
 import { AuthUsers, textOf } from "./auth-users.ts";
@@ -27,7 +27,7 @@ const OPTIONS = {
   HS256: { priv: "secret", pub: "" },
 } as const;
 
-describeLongWithReference("differential: signed tokens", () => {
+long.needs("etcd").describe("differential: signed tokens", () => {
   let directory = "";
   const members: Member[] = [];
   const rsa = generateKeyPairSync("rsa", { modulusLength: 2048, ...PEM, ...PUBLIC });

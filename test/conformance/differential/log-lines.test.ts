@@ -6,7 +6,7 @@ import { afterAll, beforeAll, expect, test } from "bun:test";
 import { connect } from "node:net";
 import { CertificateDirectory, makeAuthority } from "../../support/certificates.ts";
 import { TEST_MS } from "../../support/limits.ts";
-import { describeLongWithReference } from "../../support/long-test.ts";
+import { long } from "../../support/marks.ts";
 import { freePort } from "../../support/reference-etcd.ts";
 import { until } from "../../support/until.ts";
 import { TwoMembers } from "./two-members.ts";
@@ -152,7 +152,7 @@ function shapeOf(lines, message) {
   return { level, ...Object.fromEntries(types) };
 }
 
-describeLongWithReference("differential: log lines", () => {
+long.needs("etcd").describe("differential: log lines", () => {
   const flags = [
     "--snapshot-count=10",
     "--experimental-snapshot-catchup-entries=2",

@@ -1,8 +1,8 @@
 // The plain HTTP pages of the client port: health, probes, version, metrics.
 
-import { expect, test } from "bun:test";
+import { expect } from "bun:test";
+import { needs } from "../../support/marks.ts";
 import { familiesThatDiffer } from "../../support/metric-families.ts";
-import { referenceDirectory } from "../../support/reference.ts";
 import { type Cases, differentialArea, subjectIsReference } from "./harness.ts";
 import type { Json } from "./plain.ts";
 import type { Side } from "./side.ts";
@@ -93,7 +93,7 @@ const cases: Cases = {
 
 differentialArea("pages", cases);
 
-const testPages = test.skipIf(referenceDirectory() === null || subjectIsReference);
+const testPages = needs("etcd", { "cairn as the subject": !subjectIsReference }).test;
 
 testPages("a single member has every family of metrics that etcd has", () => {
   const [etcdPage, page] = [metricPages.get("etcd"), metricPages.get("cairn")];

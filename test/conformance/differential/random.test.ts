@@ -5,11 +5,10 @@
 
 import { afterAll, beforeAll, test } from "bun:test";
 import { runs, testSeed } from "../../../src/io/testing/test-seed.ts";
-import { cairnExists } from "../../support/cairn-command.ts";
 import { TEST_MS } from "../../support/limits.ts";
-import { describeWithReference } from "../../support/reference.ts";
+import { needs } from "../../support/marks.ts";
 import type { Member } from "../../support/reference-etcd.ts";
-import { compareSteps, openPair, type Pair, subjectIsReference } from "./harness.ts";
+import { compareSteps, openPair, type Pair } from "./harness.ts";
 import type { JsonObject } from "./plain.ts";
 import { RandomSequence } from "./random-sequence.ts";
 import type { Side } from "./side.ts";
@@ -47,11 +46,7 @@ async function finalState(side: Side, compacted: number): Promise<void> {
   await watch.eventsUntil(id, (event) => (event.kv as JsonObject).key === "mark");
 }
 
-describeWithReference("differential: random sequences", () => {
-  if (!subjectIsReference && !cairnExists()) {
-    test.skip("random sequences (skipped: there is no cairn to run)", () => {});
-    return;
-  }
+needs("etcd").describe("differential: random sequences", () => {
   const members: Member[] = [];
   let pair: Pair;
   beforeAll(async () => {

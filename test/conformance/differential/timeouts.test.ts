@@ -6,7 +6,7 @@
 import { afterAll, describe, expect, test } from "bun:test";
 import { createServer } from "node:net";
 import { TEST_MS } from "../../support/limits.ts";
-import { describeLongWithReference } from "../../support/long-test.ts";
+import { long } from "../../support/marks.ts";
 import { freePort, spawnMember } from "../../support/reference-etcd.ts";
 import { newDirectory, removeServerDirectories } from "../../support/server-process.ts";
 import { until } from "../../support/until.ts";
@@ -67,7 +67,7 @@ async function startBesideSilentPeer(kind, state, heldPath, boundMs, flags = [])
   return { member, waitedMs: waited.promise };
 }
 
-describeLongWithReference("differential: timeouts", () => {
+long.needs("etcd").describe("differential: timeouts", () => {
   afterAll(async () => {
     await Promise.all(cleanups.splice(0).map((cleanup) => cleanup()));
     removeServerDirectories();

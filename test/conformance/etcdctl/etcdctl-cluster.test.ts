@@ -3,10 +3,10 @@
 // members come (they are sorted by id).
 
 import { afterAll, expect, test } from "bun:test";
-import { cairnCommand, cairnExists, OUTPUT_OF_REFERENCE } from "../../support/cairn-command.ts";
+import { cairnCommand, OUTPUT_OF_REFERENCE } from "../../support/cairn-command.ts";
 import { ClusterProcesses } from "../../support/cluster/cluster-processes.ts";
 import { TEST_MS, WAIT_MS } from "../../support/limits.ts";
-import { describeLongWithReference } from "../../support/long-test.ts";
+import { long } from "../../support/marks.ts";
 import { referenceProgram } from "../../support/reference.ts";
 import { type MemberKind, serverCommand } from "../../support/reference-etcd.ts";
 import { runProgram } from "../../support/run-program.ts";
@@ -170,7 +170,7 @@ function linesOf(text: string): string[] {
   return masked.split(/^ETCD|^[[{]/m.test(masked) ? /[{}[\],"\n]+/ : "\n").sort();
 }
 
-describeLongWithReference("etcdctl with clusters", () => {
+long.needs("etcd").describe("etcdctl with clusters", () => {
   const clusters: ClusterProcesses[] = [];
 
   afterAll(async () => {
@@ -191,7 +191,7 @@ describeLongWithReference("etcdctl with clusters", () => {
     return printed;
   }
 
-  test.skipIf(!cairnExists())(
+  test(
     "the real one drives cairn, and ours drives the real etcd",
     async () => {
       const [etcd, cairn] = await Promise.all([

@@ -2,10 +2,9 @@
 // times, what the real etcdctl prints with the real etcd.
 
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
-import { isTried, testShare } from "../../../src/io/testing/test-seed.ts";
-import { cairnExists } from "../../support/cairn-command.ts";
+import { isTried } from "../../../src/io/testing/test-seed.ts";
 import { TEST_MS } from "../../support/limits.ts";
-import { describeWithReference } from "../../support/reference.ts";
+import { hasLongTests, long, needs } from "../../support/marks.ts";
 import { type Member, type MemberKind, startMember } from "../../support/reference-etcd.ts";
 import { GrpcClient, method } from "../differential/grpc-client.ts";
 import type { JsonObject } from "../differential/plain.ts";
@@ -54,7 +53,7 @@ async function runAll(kind: MemberKind, program: ControlProgram): Promise<ListRu
   }
 }
 
-describeWithReference("etcdctl", () => {
+needs("etcd").describe("etcdctl", () => {
   const both: readonly [MemberKind, ControlProgram][] = [
     ["cairn", "reference"],
     ["etcd", "cairn"],
@@ -62,7 +61,7 @@ describeWithReference("etcdctl", () => {
   // Each run compares other commands of ours in src/cli/ctl/etcdctl-reference.test.ts.
   const pairs: typeof both =
     process.env.CAIRN_SUBJECT === "reference" ? [["etcd", "reference"]] : both;
-  const compared = pairs.slice(0, testShare === 1 ? 2 : 1);
+  const compared = pairs.slice(0, hasLongTests ? 2 : 1);
   let expected: readonly ControlResult[] = [];
   let found: readonly ListRun[] = [];
   beforeAll(async () => {
@@ -73,24 +72,21 @@ describeWithReference("etcdctl", () => {
   }, TEST_MS);
 
   for (const [index, [kind, program]] of pairs.entries()) {
-    describe.skipIf(!cairnExists() || index >= compared.length)(
-      `${program} etcdctl with ${kind}`,
-      () => {
-        test("the server lives to the end", () => {
-          expect(found[index]!.died).toBe("");
-        });
-        for (const command of all) {
-          const { args, stdin } = command;
-          const at = controlCommands.indexOf(command);
-          test.skipIf(at < 0)(
-            `${args.join(" ")}${stdin ? ` < ${JSON.stringify(stdin)}` : ""}`,
-            () => {
-              expect(found[index]!.results[at]).toEqual(expected[at]!);
-            },
-          );
-        }
-      },
-    );
+    (index === 0 ? describe : long.describe)(`${program} etcdctl with ${kind}`, () => {
+      test("the server lives to the end", () => {
+        expect(found[index]!.died).toBe("");
+      });
+      for (const command of all) {
+        const { args, stdin } = command;
+        const at = controlCommands.indexOf(command);
+        (at < 0 ? long.test : test)(
+          `${args.join(" ")}${stdin ? ` < ${JSON.stringify(stdin)}` : ""}`,
+          () => {
+            expect(found[index]!.results[at]).toEqual(expected[at]!);
+          },
+        );
+      }
+    });
   }
 
   afterAll(() => {

@@ -3,8 +3,7 @@ import { expect } from "bun:test";
 import { join } from "node:path";
 import { cairnCommand } from "../../support/cairn-command.ts";
 import { WAIT_MS } from "../../support/limits.ts";
-import { longTest } from "../../support/long-test.ts";
-import { describeWithProgram } from "../../support/other-program.ts";
+import { long, needs } from "../../support/marks.ts";
 import { runProgram } from "../../support/run-program.ts";
 import { until } from "../../support/until.ts";
 import { API_SERVER } from "./api-server.ts";
@@ -100,9 +99,9 @@ async function restoreUnderControllers() {
   await bindClaim("second");
 }
 
-describeWithProgram(API_SERVER, "conda-forge", "with an API server", () =>
-  describeWithProgram("kube-controller-manager", "conda-forge", "and controllers", () =>
-    longTest(
+needs(API_SERVER).describe("with an API server", () =>
+  needs("kube-controller-manager").describe("and controllers", () =>
+    long.test(
       "a Service and a claim work after a restore and the advised restart",
       restoreUnderControllers,
     ),

@@ -7,7 +7,6 @@ const MODELS = "kubernetes-models";
 const PROJECT = join(repositoryDirectory, ".reference/checkers/schemas");
 
 export const hasSchemas = existsSync(join(PROJECT, "node_modules", MODELS));
-export const schemasHint = hasSchemas ? "" : ` (skipped: .ci/checkers installs ${MODELS})`;
 
 /** Returns why a manifest does not fit the schema of its kind, or "" if it does. */
 export async function schemaError(manifest) {

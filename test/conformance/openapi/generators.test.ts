@@ -1,11 +1,11 @@
 // Clients from two generators store a string as it is. .ci/checkers installs the generators.
 
-import { expect, test } from "bun:test";
+import { expect } from "bun:test";
 import { existsSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { startMember } from "../../../src/client/embed/index.ts";
-import { hasLongTests } from "../../support/long-test.ts";
+import { long } from "../../support/marks.ts";
 import { repositoryDirectory } from "../../support/reference.ts";
 
 const modules = join(repositoryDirectory, ".reference/checkers/openapi/node_modules");
@@ -26,7 +26,7 @@ const CLIENTS = [
   ],
 ];
 
-test.skipIf(!hasLongTests || !existsSync(modules)).each(CLIENTS)(
+long.needs({ "the OpenAPI generators": existsSync(modules) }).test.each(CLIENTS)(
   "a client from %s stores a string unchanged",
   async (generator, args, program) => {
     await using member = await startMember();

@@ -14,7 +14,7 @@ import {
 import { join } from "node:path";
 import { cairnCommand } from "../../support/cairn-command.ts";
 import { TEST_MS, WAIT_MS } from "../../support/limits.ts";
-import { concurrentLongTest, hasLongTests } from "../../support/long-test.ts";
+import { long } from "../../support/marks.ts";
 import { MemberProcess } from "../../support/member-process.ts";
 import { freePort, serverCommand } from "../../support/reference-etcd.ts";
 import { type Ended, runProgram } from "../../support/run-program.ts";
@@ -56,7 +56,7 @@ const CLUSTER = [
 ];
 
 // The member starts its first restore test after a minute, during which the other tests run.
-concurrentLongTest(
+long.test.concurrent(
   "a member tests the restore of its encrypted archive, and removes the copy",
   async () => {
     const place = newDirectory();
@@ -78,7 +78,7 @@ concurrentLongTest(
   },
 );
 
-test.concurrent.skipIf(!hasLongTests || Bun.which("strace") === null)(
+long.needs("strace").test.concurrent(
   "a member with its data starts, serves and stops while the mount of its archive hangs",
   async () => {
     const directory = newDirectory();
@@ -184,7 +184,7 @@ test.concurrent("a member that lost its machine comes back from its archive, as 
   expect(damaged.stdout).toContain(`${timeline}/base/${base} is truncated`);
 });
 
-concurrentLongTest(
+long.test.concurrent(
   "a member with an empty disk goes on from the archive, and the one before ends",
   async () => {
     const place = newDirectory();
@@ -212,7 +212,7 @@ concurrentLongTest(
   },
 );
 
-concurrentLongTest(
+long.test.concurrent(
   "no revision is given out twice, although machines vanish before their first writes are archived",
   async () => {
     const place = newDirectory();
@@ -238,7 +238,7 @@ concurrentLongTest(
   },
 );
 
-concurrentLongTest("with --archive-sync no acknowledged write needs the disk", async () => {
+long.test.concurrent("with --archive-sync no acknowledged write needs the disk", async () => {
   const place = newDirectory();
   const flags = [`--archive=file://${join(place, "archive")}`, "--archive-sync"];
   const expected: string[] = [];
@@ -259,7 +259,7 @@ concurrentLongTest("with --archive-sync no acknowledged write needs the disk", a
   expect((await run(...restore, ...args)).stderr).toContain("saved the snapshot");
 });
 
-concurrentLongTest(
+long.test.concurrent(
   "a member without clients ends, and the connection that wakes the next one is served",
   async () => {
     const place = newDirectory();
@@ -307,7 +307,7 @@ os.execvp(sys.argv[1], sys.argv[1:])`;
   },
 );
 
-concurrentLongTest(
+long.test.concurrent(
   "an archive is encrypted, and read with the keys that wrote it alone",
   async () => {
     const place = newDirectory();

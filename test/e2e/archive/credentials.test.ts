@@ -7,8 +7,8 @@ import { mkdirSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { cairnCommand } from "../../support/cairn-command.ts";
 import { WAIT_MS } from "../../support/limits.ts";
-import { describeLong } from "../../support/long-test.ts";
 import { describeOnLoopback } from "../../support/loopback-only.ts";
+import { long } from "../../support/marks.ts";
 import { runProgram } from "../../support/run-program.ts";
 import { newDirectory, removeServerDirectories } from "../../support/server-process.ts";
 import { CloudStandIn } from "./cloud-stand-in.ts";
@@ -357,6 +357,6 @@ function testCredentials() {
   });
 }
 
-describeLong("credentials", () => {
+long.describe("credentials", () => {
   describeOnLoopback(import.meta.path, "of every cloud", testCredentials);
 });

@@ -1,15 +1,14 @@
 // The contract that the archive relies on, checked against every kind of store.
 
-import { afterAll, beforeAll, describe, expect, test } from "bun:test";
+import { afterAll, beforeAll, expect } from "bun:test";
 import { ArchiveFiles } from "../../../src/archive/index.ts";
 import { TEST_TOOLS } from "../../../src/archive/testing/archived-log.ts";
 import { SystemClock } from "../../../src/io/index.ts";
 import { FaultStore } from "../../../src/io/testing/fault-store.ts";
 import { cairnCommand } from "../../support/cairn-command.ts";
 import { WAIT_MS } from "../../support/limits.ts";
-import { concurrentLongTest, describeLong } from "../../support/long-test.ts";
 import { describeOnLoopback } from "../../support/loopback-only.ts";
-import { describeWithProgram } from "../../support/other-program.ts";
+import { long } from "../../support/marks.ts";
 import { runProgram } from "../../support/run-program.ts";
 import {
   memberFlags,
@@ -27,6 +26,8 @@ import {
   startS3,
   useRunningS3,
 } from "./s3-server.ts";
+
+const { describe, test } = long;
 
 const ONE_BYTE = new Uint8Array([1]);
 
@@ -102,7 +103,7 @@ function testContract(open) {
     expect(await store.list("log/")).toMatchObject([{ name: "log/1" }]);
   });
 
-  concurrentLongTest("lists more objects than fit on a page", async () => {
+  test.concurrent("lists more objects than fit on a page", async () => {
     const store = open("pages");
     const names = Array.from({ length: 1010 }, (_, i) => `log/${1000 + i}`);
     for (let at = 0; at < names.length; at += 10) {
@@ -133,39 +134,36 @@ function testBucket(scheme, startServer) {
 }
 
 function testArchive(archive, environmentOf) {
-  concurrentLongTest(
-    "holds the archive of a member without a disk, through a rollback and pruning",
-    async () => {
-      const environment = environmentOf();
-      const run = async (role, ...words) => {
-        const cmd = [...cairnCommand(role), ...words];
-        const { code, stdout, stderr } = await runProgram({ cmd, environment, limitMs: WAIT_MS });
-        expect(code, stdout + stderr).toBe(0);
-        return stdout;
-      };
-      const flags = await memberFlags();
-      const ctl = (...words) =>
-        run(
-          "ctl",
-          flags[1].replace("listen-client-urls", "endpoints"),
-          "--command-timeout=60s",
-          ...words,
-        );
-      const withMember = async (use) => {
-        const member = await start(
-          [...flags, "--in-memory", "--archive-sync", `--archive=${archive}`],
-          environment,
-        );
-        await use().finally(() => member.signal("SIGTERM"));
-        await member.ended;
-      };
-      await withMember(() => ctl("put", "key", "good").then(() => ctl("put", "key", "bad")));
-      await run("archive", "rollback", archive, "--revision=2");
-      await withMember(async () => expect(await ctl("get", "key")).toBe("key\ngood\n"));
-      await run("archive", "prune", archive, "--keep=1s");
-      await run("archive", "verify", archive);
-    },
-  );
+  test.concurrent("holds the archive of a member without a disk, through a rollback and pruning", async () => {
+    const environment = environmentOf();
+    const run = async (role, ...words) => {
+      const cmd = [...cairnCommand(role), ...words];
+      const { code, stdout, stderr } = await runProgram({ cmd, environment, limitMs: WAIT_MS });
+      expect(code, stdout + stderr).toBe(0);
+      return stdout;
+    };
+    const flags = await memberFlags();
+    const ctl = (...words) =>
+      run(
+        "ctl",
+        flags[1].replace("listen-client-urls", "endpoints"),
+        "--command-timeout=60s",
+        ...words,
+      );
+    const withMember = async (use) => {
+      const member = await start(
+        [...flags, "--in-memory", "--archive-sync", `--archive=${archive}`],
+        environment,
+      );
+      await use().finally(() => member.signal("SIGTERM"));
+      await member.ended;
+    };
+    await withMember(() => ctl("put", "key", "good").then(() => ctl("put", "key", "bad")));
+    await run("archive", "rollback", archive, "--revision=2");
+    await withMember(async () => expect(await ctl("get", "key")).toBe("key\ngood\n"));
+    await run("archive", "prune", archive, "--keep=1s");
+    await run("archive", "verify", archive);
+  });
 }
 
 function testVersionedBucket(server) {
@@ -219,8 +217,8 @@ describeOnLoopback(import.meta.path, "the stand-in for Google Cloud Storage", ()
   });
 });
 
-describeLong("an emulator", () => {
-  describeWithProgram("azurite-blob", "the npm package azurite", "azurite", () => {
+describe("an emulator", () => {
+  long.needs("azurite-blob").describe("azurite", () => {
     // The emulator would otherwise be able to send telemetry.
     describeOnLoopback(import.meta.path, "Azure Blob Storage", () => {
       const server = testBucket("azblob", startAzurite);
@@ -251,7 +249,7 @@ describeLong("an emulator", () => {
   });
 });
 
-describeLong("real servers", () => {
+describe("real servers", () => {
   const programs = ["minio", "weed"];
   const starts = new Map();
   // SeaweedFS needs twenty seconds to start, during which MinIO is tested.
@@ -265,7 +263,7 @@ describeLong("real servers", () => {
   );
 
   for (const program of programs) {
-    describeWithProgram(program, "conda-forge", program, () => {
+    long.needs(program).describe(program, () => {
       const server = testBucket("s3", () => starts.get(program));
 
       test.concurrent("rejects a wrong secret without retries", async () => {

@@ -1,5 +1,5 @@
 // The flags of `restore` and `test-restore`, and what the commands leave behind when they do not finish.
-import { afterAll, beforeAll, expect, test } from "bun:test";
+import { afterAll, expect } from "bun:test";
 import {
   chownSync,
   cpSync,
@@ -15,8 +15,7 @@ import { runUtility } from "../../../src/cli/util/index.ts";
 import { BunDisk } from "../../../src/io/bun/index.ts";
 import { cairnCommand } from "../../support/cairn-command.ts";
 import { WAIT_MS } from "../../support/limits.ts";
-import { longTest } from "../../support/long-test.ts";
-import { lacks } from "../../support/requirements.ts";
+import { long } from "../../support/marks.ts";
 import { runProgram } from "../../support/run-program.ts";
 import {
   memberFlags,
@@ -25,10 +24,12 @@ import {
   start,
 } from "../../support/server-process.ts";
 
+const { test } = long;
+
 /** An archive of the revisions 2 to 11. */
 let archive: string;
 
-beforeAll(async () => {
+long.beforeAll(async () => {
   const place = newDirectory();
   archive = `file://${place}/archive`;
   const flags = await memberFlags();
@@ -98,7 +99,7 @@ test("several members get a warning unless their token is new", async () => {
   expect(await textOf("--initial-cluster-token=new")).not.toContain("Warning");
 });
 
-longTest("a member is not restored differently from those that have already started", async () => {
+test("a member is not restored differently from those that have already started", async () => {
   const place = newDirectory();
   cpSync(archive.slice("file://".length), `${place}/archive`, { recursive: true });
   const copy = `file://${place}/archive`;
@@ -203,16 +204,13 @@ test("test-restore restores a time, and rejects flags that select two states", a
   expect(readdirSync(place)).toEqual([]);
 });
 
-test.skipIf(process.getuid?.() !== 0)(
-  "root does not add files to another user's archive",
-  async () => {
-    const copy = `${newDirectory()}/archive`;
-    cpSync(archive.slice("file://".length), copy, { recursive: true });
-    chownSync(`${copy}/timelines`, 1234, 1234);
-    const { code, text } = await run("archive", "rollback", `file://${copy}`, "--revision=3");
-    expect([code, text]).toEqual([1, expect.stringContaining("sudo -u '#1234'")]);
-  },
-);
+long.needs("root").test("root does not add files to another user's archive", async () => {
+  const copy = `${newDirectory()}/archive`;
+  cpSync(archive.slice("file://".length), copy, { recursive: true });
+  chownSync(`${copy}/timelines`, 1234, 1234);
+  const { code, text } = await run("archive", "rollback", `file://${copy}`, "--revision=3");
+  expect([code, text]).toEqual([1, expect.stringContaining("sudo -u '#1234'")]);
+});
 
 test("prune accepts a retention that reaches back before 1970", async () => {
   const pruned = await run("archive", "prune", archive, "--keep=99999d");
@@ -265,9 +263,9 @@ test.each([
   ]);
 });
 
-test.skipIf(lacks("linux"))(
-  "SIGHUP removes the files of a restore, and is ignored under nohup",
-  async () => {
+long
+  .needs("linux")
+  .test("SIGHUP removes the files of a restore, and is ignored under nohup", async () => {
     const command = [...cairnCommand("util"), "restore", "--from=s3://bucket", "--data-dir=a"];
     const created = "a/restore.unfinished";
     // The tests themselves may run under nohup.
@@ -275,5 +273,4 @@ test.skipIf(lacks("linux"))(
     expect(await interrupt(plain, created, ["SIGHUP"])).toEqual(["SIGHUP", []]);
     const detached = ["nohup", ...command];
     expect(await interrupt(detached, created, ["SIGHUP", "SIGTERM"])).toEqual(["SIGTERM", []]);
-  },
-);
+  });

@@ -4,7 +4,7 @@ import { cpSync, readdirSync, renameSync, rmSync, writeFileSync } from "node:fs"
 import { join } from "node:path";
 import { cairnCommand } from "../../support/cairn-command.ts";
 import { WAIT_MS } from "../../support/limits.ts";
-import { concurrentLongTest } from "../../support/long-test.ts";
+import { long } from "../../support/marks.ts";
 import { freePort } from "../../support/reference-etcd.ts";
 import { runProgram } from "../../support/run-program.ts";
 import {
@@ -54,7 +54,7 @@ async function startMember(...more: string[]) {
 }
 
 for (const hasDisk of [true, false]) {
-  concurrentLongTest(
+  long.test.concurrent(
     `a running member is rolled back, and forth again (disk: ${hasDisk})`,
     async () => {
       const place = newDirectory();
@@ -81,7 +81,7 @@ for (const hasDisk of [true, false]) {
   );
 }
 
-concurrentLongTest(
+long.test.concurrent(
   "a replaced instance without a disk rejects requests until its successor stops",
   async () => {
     const flags = [`--archive=file://${newDirectory()}/archive`, "--archive-sync", "--in-memory"];
@@ -100,7 +100,7 @@ concurrentLongTest(
   },
 );
 
-concurrentLongTest(
+long.test.concurrent(
   "an instance that is stopped during its takeover records a clean stop",
   async () => {
     const flags = [`--archive=file://${newDirectory()}/archive`, "--archive-sync", "--in-memory"];
@@ -120,7 +120,7 @@ concurrentLongTest(
   },
 );
 
-concurrentLongTest(
+long.test.concurrent(
   "an instance that is replaced before it is ready responds to probes",
   async () => {
     const flags = [`--archive=file://${newDirectory()}/archive`, "--archive-sync", "--in-memory"];
@@ -145,7 +145,7 @@ concurrentLongTest(
   },
 );
 
-concurrentLongTest(
+long.test.concurrent(
   "a synced member does not exchange its disk for an older copy of its archive",
   async () => {
     const place = newDirectory();
@@ -163,7 +163,7 @@ concurrentLongTest(
   },
 );
 
-concurrentLongTest(
+long.test.concurrent(
   "a stop that cannot archive exits with status 1 and names the revisions",
   async () => {
     const place = newDirectory();
@@ -177,7 +177,7 @@ concurrentLongTest(
   },
 );
 
-concurrentLongTest("a stop while the start waits for the store exits with status 1", async () => {
+long.test.concurrent("a stop while the start waits for the store exits with status 1", async () => {
   const place = newDirectory();
   const disk = `--data-dir=${place}/data`;
   const first = await startMember(disk, `--archive=file://${place}/archive`);
@@ -207,7 +207,7 @@ concurrentLongTest("a stop while the start waits for the store exits with status
   }
 });
 
-concurrentLongTest("a stop during a start archives the writes of the previous run", async () => {
+long.test.concurrent("a stop during a start archives the writes of the previous run", async () => {
   const place = newDirectory();
   const archive = `--archive=file://${place}/archive`;
   const flags = [`--data-dir=${place}/data`, archive, "--archive-interval=1h"];
@@ -224,7 +224,7 @@ concurrentLongTest("a stop during a start archives the writes of the previous ru
   await restored.stop();
 });
 
-concurrentLongTest(
+long.test.concurrent(
   "a stop during a start is clean if the previous run has archived everything",
   async () => {
     const place = newDirectory();
@@ -241,7 +241,7 @@ concurrentLongTest(
   },
 );
 
-concurrentLongTest(
+long.test.concurrent(
   "promote warns of a higher revision in any timeline that was current",
   async () => {
     const place = newDirectory();
@@ -279,7 +279,7 @@ concurrentLongTest(
   },
 );
 
-concurrentLongTest(
+long.test.concurrent(
   "promote warns if a forced member lacks writes that the archive has",
   async () => {
     const place = newDirectory();
@@ -300,7 +300,7 @@ concurrentLongTest(
   },
 );
 
-concurrentLongTest(
+long.test.concurrent(
   "members without data do not start a new cluster on a full archive",
   async () => {
     const place = newDirectory();
@@ -313,19 +313,22 @@ concurrentLongTest(
   },
 );
 
-concurrentLongTest("a lease runs out across instances that each live shorter than it", async () => {
-  const flags = [`--archive=file://${newDirectory()}/archive`, "--in-memory", "--idle-exit=2s"];
-  let instance = await startMember(...flags);
-  await instance.put("held", { lease: (await instance.call("lease/grant", { TTL: 5 })).ID });
-  for (let starts = 1; (await instance.get()) === "held"; starts++) {
-    expect(starts).toBeLessThan(12);
-    expect((await instance.member.ended).code).toBe(0);
-    instance = await startMember(...flags);
-  }
-  await instance.stop();
-});
+long.test.concurrent(
+  "a lease runs out across instances that each live shorter than it",
+  async () => {
+    const flags = [`--archive=file://${newDirectory()}/archive`, "--in-memory", "--idle-exit=2s"];
+    let instance = await startMember(...flags);
+    await instance.put("held", { lease: (await instance.call("lease/grant", { TTL: 5 })).ID });
+    for (let starts = 1; (await instance.get()) === "held"; starts++) {
+      expect(starts).toBeLessThan(12);
+      expect((await instance.member.ended).code).toBe(0);
+      instance = await startMember(...flags);
+    }
+    await instance.stop();
+  },
+);
 
-concurrentLongTest(
+long.test.concurrent(
   "a cluster that has grown is not rolled back to the time when it had one member",
   async () => {
     const archive = `file://${newDirectory()}`;
@@ -339,7 +342,7 @@ concurrentLongTest(
   },
 );
 
-concurrentLongTest(
+long.test.concurrent(
   "a stop of the old member does not hide or expire a copy that was not promoted",
   async () => {
     const place = newDirectory();
@@ -368,7 +371,7 @@ concurrentLongTest(
   },
 );
 
-concurrentLongTest(
+long.test.concurrent(
   "a member that has noticed a rollback does not start without the archive",
   async () => {
     const place = newDirectory();
@@ -390,7 +393,7 @@ concurrentLongTest(
   },
 );
 
-concurrentLongTest(
+long.test.concurrent(
   "a rollback holds after pruning, and if the first object of its timeline is lost",
   async () => {
     const place = newDirectory();
@@ -414,7 +417,7 @@ concurrentLongTest(
   },
 );
 
-concurrentLongTest(
+long.test.concurrent(
   "a member starts without its archive once --archive-sync has been turned off",
   async () => {
     const place = newDirectory();
@@ -426,7 +429,7 @@ concurrentLongTest(
   },
 );
 
-concurrentLongTest("the only timeline of an archive is listed as current", async () => {
+long.test.concurrent("the only timeline of an archive is listed as current", async () => {
   const place = newDirectory();
   const archive = `file://${place}/archive`;
   const member = await startMember(`--archive=${archive}`, `--data-dir=${place}/data`);
@@ -438,7 +441,7 @@ concurrentLongTest("the only timeline of an archive is listed as current", async
   );
 });
 
-concurrentLongTest("a single member grows only when the archive has recorded it", async () => {
+long.test.concurrent("a single member grows only when the archive has recorded it", async () => {
   const place = newDirectory();
   const flags = [`--archive=file://${place}/archive`, "--archive-interval=1h", ...CLUSTER];
   const founder = await startMember(...flags, `--data-dir=${place}/data`);
@@ -466,7 +469,7 @@ for (const [cause, isArchived] of [
   ["during an outage of the store", true],
   ["without --archive", false],
 ] as const) {
-  concurrentLongTest(
+  long.test.concurrent(
     `a member that is behind the archive keeps its writes after it was forced (${cause})`,
     async () => {
       const place = newDirectory();
@@ -501,7 +504,7 @@ for (const [cause, isArchived] of [
   );
 }
 
-concurrentLongTest(
+long.test.concurrent(
   "a single member that was forced during an outage still notices a takeover",
   async () => {
     const place = newDirectory();
@@ -529,7 +532,7 @@ concurrentLongTest(
   },
 );
 
-concurrentLongTest(
+long.test.concurrent(
   "a replaced member can be forced only if the archived cluster has grown",
   async () => {
     const place = newDirectory();
@@ -562,7 +565,7 @@ concurrentLongTest(
   },
 );
 
-concurrentLongTest(
+long.test.concurrent(
   "a forced single member keeps its data if the archived cluster has grown",
   async () => {
     const place = newDirectory();
@@ -595,7 +598,7 @@ concurrentLongTest(
   },
 );
 
-concurrentLongTest(
+long.test.concurrent(
   "a founder that was rolled back does not mix its log with that of the members it once added",
   async () => {
     const place = newDirectory();

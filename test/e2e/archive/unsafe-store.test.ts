@@ -3,7 +3,7 @@
 import { afterAll, expect, test } from "bun:test";
 import { cairnCommand } from "../../support/cairn-command.ts";
 import { WAIT_MS } from "../../support/limits.ts";
-import { describeLong } from "../../support/long-test.ts";
+import { long } from "../../support/marks.ts";
 import { runProgram } from "../../support/run-program.ts";
 import {
   memberFlags,
@@ -59,7 +59,7 @@ async function deploymentOf({ environment }, mode) {
 }
 
 for (const [defect, cause] of Object.entries(CAUSES)) {
-  describeLong(`a store with the defect "${defect}"`, () => {
+  long.describe(`a store with the defect "${defect}"`, () => {
     test.concurrent.each(Object.keys(MODES))("a new archive of a %s member", async (mode) => {
       await using bucket = Object.assign(new S3StandIn(), { defect });
       const deployment = await deploymentOf(bucket, mode);
@@ -104,7 +104,7 @@ for (const [defect, cause] of Object.entries(CAUSES)) {
   });
 }
 
-describeLong("a store that begins to ignore conditions", () => {
+long.describe("a store that begins to ignore conditions", () => {
   test.concurrent("gets no further backup from a running member", async () => {
     await using bucket = new S3StandIn();
     const deployment = await deploymentOf(bucket, "backup");

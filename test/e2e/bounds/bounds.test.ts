@@ -1,6 +1,6 @@
 import { expect, test } from "bun:test";
 import { join } from "node:path";
-import { concurrentLongTest } from "../../support/long-test.ts";
+import { long } from "../../support/marks.ts";
 import { BROKEN_VARIANTS } from "./broken-variants.ts";
 import { coverageViolations, type Violation } from "./check.ts";
 import { MeasuredMember } from "./measured-member.ts";
@@ -60,12 +60,15 @@ test.each([
   expect(meter.operations).toBeWithin(100, 105);
 });
 
-concurrentLongTest("no request makes a turn, or the memory held, grow with the size", async () => {
-  const found = await violations();
-  expect(found.map(({ subject, detail }) => `${subject}: ${detail}`).join("\n\n")).toBe("");
-});
+long.test.concurrent(
+  "no request makes a turn, or the memory held, grow with the size",
+  async () => {
+    const found = await violations();
+    expect(found.map(({ subject, detail }) => `${subject}: ${detail}`).join("\n\n")).toBe("");
+  },
+);
 
-concurrentLongTest("the check finds every fault that is put into the source", async () => {
+long.test.concurrent("the check finds every fault that is put into the source", async () => {
   const only = BROKEN_VARIANTS.map(({ subject }) => `^${RegExp.escape(subject)}$`).join("|");
   const found = await violations("--broken", "--only", only);
   const missed = BROKEN_VARIANTS.filter(

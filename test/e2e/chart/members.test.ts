@@ -2,9 +2,8 @@
 
 import { expect, test } from "bun:test";
 import { API_SERVER } from "../../conformance/kubernetes/api-server.ts";
-import { describeLong } from "../../support/long-test.ts";
 import { describeOnLoopback } from "../../support/loopback-only.ts";
-import { describeWithProgram } from "../../support/other-program.ts";
+import { long, needs } from "../../support/marks.ts";
 import { until } from "../../support/until.ts";
 import { startLoopbackCluster } from "./loopback-cluster.ts";
 import { installWithoutVolumes } from "./scenarios.ts";
@@ -44,10 +43,10 @@ async function upgradeWithPendingPod(cluster) {
   await expect(cluster.shell(`${UPGRADE} --set paused=true,size=1`)).rejects.toThrow("cannot be");
 }
 
-describeWithProgram("helm", "conda-forge", "with Helm", () =>
-  describeWithProgram(API_SERVER, "conda-forge", "an API server", () =>
-    describeWithProgram("kube-controller-manager", "conda-forge", "and controllers", () =>
-      describeLong("on loopback", () =>
+needs("helm").describe("with Helm", () =>
+  needs(API_SERVER).describe("an API server", () =>
+    needs("kube-controller-manager").describe("and controllers", () =>
+      long.describe("on loopback", () =>
         describeOnLoopback(import.meta.path, "the chart's pods", () => {
           test("keep their quorum in an upgrade without volumes while one is pending", async () => {
             await using cleanup = new AsyncDisposableStack();

@@ -8,8 +8,7 @@ import { testSeed } from "../../../src/io/testing/test-seed.ts";
 import { ConfigProblem } from "../../../src/member/settings/config-problem.ts";
 import { API_SERVER } from "../../conformance/kubernetes/api-server.ts";
 import { startControlPlane } from "../../conformance/kubernetes/control-plane.ts";
-import { describeLong } from "../../support/long-test.ts";
-import { describeWithProgram } from "../../support/other-program.ts";
+import { long, needs } from "../../support/marks.ts";
 import { find, render } from "./render.ts";
 
 const ARCHIVE = { "archive.url": "s3://bucket/prefix?region=eu-west-1" };
@@ -177,9 +176,9 @@ async function expectAccepted(server, object) {
   if (kind !== "ServiceAccount" || status !== 409) expect(status, body.message).toBe(201);
 }
 
-describeWithProgram("helm", "conda-forge", "with Helm", () =>
-  describeWithProgram(API_SERVER, "conda-forge", "and an API server", () =>
-    describeLong("random values", () => {
+needs("helm").describe("with Helm", () =>
+  needs(API_SERVER).describe("and an API server", () =>
+    long.describe("random values", () => {
       test("are rejected with a reason, or accepted by Kubernetes and by the member", async () => {
         await using cleanup = new AsyncDisposableStack();
         const { server } = await startControlPlane(cleanup);

@@ -5,8 +5,8 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { CAIRN_VERSION } from "../../../src/base/version.ts";
-import { describeLong } from "../../support/long-test.ts";
-import { complaints, describeWithProgram } from "../../support/other-program.ts";
+import { long, needs } from "../../support/marks.ts";
+import { complaints } from "../../support/other-program.ts";
 import { CHART, find, render, writeParentChart } from "./render.ts";
 
 const EXISTING = {
@@ -60,8 +60,8 @@ const rendered = new Map();
 const renderCase = (name) =>
   rendered.get(name) ?? rendered.set(name, render(CASES[name])).get(name);
 
-describeWithProgram("helm", "conda-forge", "with Helm", () =>
-  describeLong("the chart", () => {
+needs("helm").describe("with Helm", () =>
+  long.describe("the chart", () => {
     test("passes helm lint, also with the values for Bitnami's volumes", () => {
       for (const values of ["values.yaml", "values-bitnami.yaml"]) {
         expect(complaints(["helm", "lint", "--strict", ".", `--values=${values}`], CHART)).toBe("");

@@ -3,9 +3,8 @@ import { afterAll, beforeAll, expect, test } from "bun:test";
 import { realpathSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { freePort } from "../../support/cluster/ports.ts";
-import { describeLong } from "../../support/long-test.ts";
 import { describeOnLoopback } from "../../support/loopback-only.ts";
-import { describeWithProgram } from "../../support/other-program.ts";
+import { long, needs } from "../../support/marks.ts";
 import { until } from "../../support/until.ts";
 import { createProject, membersOf } from "../../support/user-project.ts";
 
@@ -113,8 +112,8 @@ function defineTests() {
   });
 }
 
-describeLong("open", () =>
-  describeWithProgram("pm2", ".ci/checkers", "under", () =>
+long.describe("open", () =>
+  needs("pm2").describe("under", () =>
     describeOnLoopback(import.meta.path, "application servers", defineTests),
   ),
 );

@@ -12,7 +12,7 @@ import { connect as connectFetch } from "../../../src/client/public/fetch.ts";
 import { AppliedError, connect } from "../../../src/client/public/index.ts";
 import { cairnCommand } from "../../support/cairn-command.ts";
 import { TEST_MS, WAIT_MS } from "../../support/limits.ts";
-import { longTest } from "../../support/long-test.ts";
+import { long } from "../../support/marks.ts";
 import { freePort, serverCommand, startMember } from "../../support/reference-etcd.ts";
 import { runProgram } from "../../support/run-program.ts";
 import { until } from "../../support/until.ts";
@@ -157,7 +157,7 @@ test("the HTTP API and the audit log have the revision and the branch", async ()
   expect(JSON.parse(lineOf())).toMatchObject({ result: "Applied", ...outcome });
 });
 
-longTest("cairn ctl reports a put whose previous value exceeds its own limit", async () => {
+long.test("cairn ctl reports a put whose previous value exceeds its own limit", async () => {
   await clients.grpc.put("ctl", VALUE);
   const flags = [
     `--endpoints=${member.endpoint}`,

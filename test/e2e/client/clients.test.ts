@@ -1,16 +1,18 @@
 // Independent clients from npm against cairn: @grpc/grpc-js with our .proto files and etcd3, over plain
 // connections and over mutual TLS.
 
-import { afterAll, beforeAll, describe, expect, test } from "bun:test";
+import { afterAll, beforeAll, expect } from "bun:test";
 import * as grpc from "@grpc/grpc-js";
 import { Etcd3 } from "etcd3";
 import { GrpcClient, method } from "../../conformance/differential/grpc-client.ts";
 import type { JsonObject } from "../../conformance/differential/plain.ts";
 import { okOf } from "../../conformance/differential/side.ts";
-import { cairnExists } from "../../support/cairn-command.ts";
 import { CertificateDirectory, type Leaf, makeAuthority } from "../../support/certificates.ts";
 import { TEST_MS, WAIT_MS } from "../../support/limits.ts";
+import { long } from "../../support/marks.ts";
 import { type Member, startMember } from "../../support/reference-etcd.ts";
+
+const { describe, test } = long;
 
 /** No call was made: the handshake failed, and not for a mistake in the client's own options. */
 const unreachable = /"code":14,(?!.*servername)/;
@@ -47,7 +49,7 @@ function credentials(ca: string, leaf?: Leaf): grpc.ChannelCredentials {
   return grpc.credentials.createSsl(text(ca), text(leaf.key), text(leaf.cert));
 }
 
-describe.skipIf(!cairnExists())("clients from npm", () => {
+describe("clients from npm", () => {
   const files = new CertificateDirectory();
   let plainMember: Member;
   let secured: Secured;

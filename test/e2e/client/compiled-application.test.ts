@@ -17,7 +17,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { writeMemberScript } from "../../../build/client/bun-entries.ts";
 import { cairnCommand } from "../../support/cairn-command.ts";
-import { describeLong } from "../../support/long-test.ts";
+import { long, needs } from "../../support/marks.ts";
 import { until } from "../../support/until.ts";
 import { createProject, membersOf } from "../../support/user-project.ts";
 
@@ -40,7 +40,7 @@ function run(path) {
   return `${stdout}${stderr}`;
 }
 
-describeLong("a compiled application", () => {
+long.describe("a compiled application", () => {
   beforeAll(async () => {
     project = await createProject();
     machine = realpathSync(mkdtempSync(join(tmpdir(), "cairn-machine-")));
@@ -118,10 +118,11 @@ describeLong("a compiled application", () => {
     expect(bytes - emptyBytes).toBeLessThan(1_000_000);
   });
 
-  test("that was bundled first needs the package directly beside its real path", () => {
-    const source = `import { open } from "cairn-kv";
+  const OPENS_A_STORE = `import { open } from "cairn-kv";
       await open(":memory:").then(() => console.log("opened"), (error) => console.log(error.message));`;
-    const bundle = build("bundled.ts", source, "--target=bun", "--reject-unresolved");
+
+  test("that was bundled first needs the package directly beside its real path", () => {
+    const bundle = build("bundled.ts", OPENS_A_STORE, "--target=bun", "--reject-unresolved");
     expect(statSync(bundle).size).toBeLessThan(1_000_000);
     const path = build("bundled.ts.out.js", null, "--compile");
     symlinkSync(path, join(machine, "link"));
@@ -129,7 +130,11 @@ describeLong("a compiled application", () => {
     mkdirSync(join(project, "below"));
     cpSync(path, join(project, "below", "app"));
     expect(run(join(project, "below", "app"))).toStartWith("cannot find the package cairn-kv in");
-    if (process.geteuid() !== 0) return;
+  });
+
+  needs("root").test("that was bundled first rejects the package of another user", () => {
+    build("foreign.ts", OPENS_A_STORE, "--target=bun");
+    const path = build("foreign.ts.out.js", null, "--compile");
     chownSync(join(project, "node_modules"), 1234, 1234);
     expect(run(path)).toContain("belongs to user 1234");
   });

@@ -1,14 +1,13 @@
 // Runs the fetch transport in workerd, in Vercel's edge runtime and in Chromium, against three members that fail.
 // CAIRN_EDGE_RUNS chooses other combinations, such as "edge-etcd".
-import { expect, test } from "bun:test";
+import { expect } from "bun:test";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { startCluster } from "../../../src/client/embed/testing/index.ts";
 import { connect } from "../../../src/client/public/index.ts";
 import { Cluster } from "../../bench/compare/cluster.ts";
-import { describeLong } from "../../support/long-test.ts";
-import { referenceDirectory } from "../../support/reference.ts";
+import { long, needs } from "../../support/marks.ts";
 import { installPackage, RUNTIMES } from "./edge-runtimes.ts";
 import { FlakyProxy } from "./flaky-proxy.ts";
 
@@ -61,54 +60,59 @@ const CLUSTERS = {
   },
 };
 
-describeLong("cairn-kv/client over fetch", () => {
+long.describe("cairn-kv/client over fetch", () => {
   for (const run of (process.env.CAIRN_EDGE_RUNS ?? DEFAULT_RUNS).split(",")) {
     const [name, kind] = run.split("-");
-    const isMissing = !RUNTIMES[name].program || (kind === "etcd" && !referenceDirectory());
-    test.concurrent.skipIf(isMissing)(run, async () => {
-      await using stack = new AsyncDisposableStack();
-      const directory = mkdtempSync(join(tmpdir(), "cairn-edge-"));
-      stack.defer(() => rmSync(directory, { recursive: true }));
-      const server = Bun.serve({
-        hostname: "127.0.0.1",
-        port: 0,
-        idleTimeout: 0,
-        async fetch({ url }) {
-          const { pathname } = new URL(url);
-          if (pathname.startsWith("/lose-response/"))
-            proxy.lostText = `"revision":"${pathname.split("/")[2]}"`;
-          else await cause(cluster, pathname);
-          return new Response("done");
-        },
-      });
-      stack.defer(() => server.stop(true));
-      const control = server.url.origin;
-      const { cluster, faults } = await CLUSTERS[kind](directory, control);
-      stack.defer(() => cluster.stop());
-      const { urls } = cluster;
-      const proxy = await FlakyProxy.start(urls[0]);
-      stack.defer(() => proxy.stop());
-      await installPackage(directory);
-      const settings = {
-        urls,
-        proxy: proxy.url,
-        control,
-        faults,
-        credentials: ROOT,
-        hasIdempotencyKeys: kind !== "etcd",
-      };
-      const runtime = stack.use(await RUNTIMES[name].start(directory, settings));
+    const servers = kind === "etcd" ? ["etcd"] : [];
+    needs({ [name]: Boolean(RUNTIMES[name].program) }, ...servers).test.concurrent(
+      run,
+      async () => {
+        await using stack = new AsyncDisposableStack();
+        const directory = mkdtempSync(join(tmpdir(), "cairn-edge-"));
+        stack.defer(() => rmSync(directory, { recursive: true }));
+        const server = Bun.serve({
+          hostname: "127.0.0.1",
+          port: 0,
+          idleTimeout: 0,
+          async fetch({ url }) {
+            const { pathname } = new URL(url);
+            if (pathname.startsWith("/lose-response/"))
+              proxy.lostText = `"revision":"${pathname.split("/")[2]}"`;
+            else await cause(cluster, pathname);
+            return new Response("done");
+          },
+        });
+        stack.defer(() => server.stop(true));
+        const control = server.url.origin;
+        const { cluster, faults } = await CLUSTERS[kind](directory, control);
+        stack.defer(() => cluster.stop());
+        const { urls } = cluster;
+        const proxy = await FlakyProxy.start(urls[0]);
+        stack.defer(() => proxy.stop());
+        await installPackage(directory);
+        const settings = {
+          urls,
+          proxy: proxy.url,
+          control,
+          faults,
+          credentials: ROOT,
+          hasIdempotencyKeys: kind !== "etcd",
+        };
+        const runtime = stack.use(await RUNTIMES[name].start(directory, settings));
 
-      expect(await runtime.run("a write whose response is lost is applied once")).toBe("ok");
-      expect(await runtime.run("the same holds with a custom fetch")).toBe("ok");
-      expect(await runtime.run("more watches and locks than a browser has connections")).toBe("ok");
-      await enableAuthentication(cluster);
-      expect(await runtime.run("the same holds with a login")).toBe("ok");
-      // Concurrent requests of a Worker share the client, and all of them need the login.
-      const calls = "reads, writes and transactions";
-      const together = [calls, calls, "a short lease is renewed"].map(runtime.run);
-      expect(await Promise.all(together)).toEqual(["ok", "ok", "ok"]);
-      expect(await runtime.run("a watch, a lease and a lock survive faults")).toBe("ok");
-    });
+        expect(await runtime.run("a write whose response is lost is applied once")).toBe("ok");
+        expect(await runtime.run("the same holds with a custom fetch")).toBe("ok");
+        expect(await runtime.run("more watches and locks than a browser has connections")).toBe(
+          "ok",
+        );
+        await enableAuthentication(cluster);
+        expect(await runtime.run("the same holds with a login")).toBe("ok");
+        // Concurrent requests of a Worker share the client, and all of them need the login.
+        const calls = "reads, writes and transactions";
+        const together = [calls, calls, "a short lease is renewed"].map(runtime.run);
+        expect(await Promise.all(together)).toEqual(["ok", "ok", "ok"]);
+        expect(await runtime.run("a watch, a lease and a lock survive faults")).toBe("ok");
+      },
+    );
   }
 });

@@ -1,5 +1,5 @@
 // Members inside a program: cairn-kv/member and cairn-kv/testing.
-import { expect, test } from "bun:test";
+import { expect } from "bun:test";
 import { cpSync, existsSync, mkdtempSync, readdirSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -8,9 +8,11 @@ import { startCluster } from "../../../src/client/embed/testing/index.ts";
 import { connect, type Kv } from "../../../src/client/public/index.ts";
 import { cairnCommand } from "../../support/cairn-command.ts";
 import { ClusterProcesses } from "../../support/cluster/cluster-processes.ts";
-import { longTest } from "../../support/long-test.ts";
+import { long } from "../../support/marks.ts";
 import { repositoryDirectory } from "../../support/reference.ts";
 import { until } from "../../support/until.ts";
+
+const { test } = long;
 
 test("a member in memory serves, says how it ended, and stops", async () => {
   const member = await startMember();
@@ -49,7 +51,7 @@ function put(kv: Kv, value: string): Promise<void> {
   );
 }
 
-longTest("a cluster goes on without a member that is killed or cut off, and heals", async () => {
+test("a cluster goes on without a member that is killed or cut off, and heals", async () => {
   await using cluster = await startCluster();
   const { urls } = cluster;
   const [first, last] = [connect(urls[0]!), connect(urls[2]!)];
@@ -65,7 +67,7 @@ longTest("a cluster goes on without a member that is killed or cut off, and heal
   await Promise.all([first.close(), last.close()]);
 });
 
-longTest("nothing is left of a cluster whose program was killed", async () => {
+test("nothing is left of a cluster whose program was killed", async () => {
   const door = join(repositoryDirectory, "src", "client", "embed", "testing", "index.ts");
   const program = `
     const { startCluster } = await import(${JSON.stringify(door)});
@@ -164,7 +166,7 @@ test("only pages of this machine, or those that the flags allow, reach a member"
   expect(await write(listed, { origin: "https://other.example" })).toEqual([403, null]);
 });
 
-longTest("the directory of a larger cluster is rejected", async () => {
+test("the directory of a larger cluster is rejected", async () => {
   const dataDir = mkdtempSync(join(tmpdir(), "cairn-embedded-"));
   const cluster = await ClusterProcesses.start({ command: cairnCommand("server"), size: 2 });
   try {

@@ -1,5 +1,5 @@
 // Runs the stores in examples/express under the real middleware, on a member in simulated time.
-import { afterEach, beforeEach, describe, expect, setSystemTime, test } from "bun:test";
+import { afterEach, beforeEach, expect, setSystemTime, test } from "bun:test";
 import { once } from "node:events";
 import { cpSync, existsSync, mkdtempSync, rmSync, symlinkSync } from "node:fs";
 import { createRequire } from "node:module";
@@ -8,11 +8,12 @@ import { join } from "node:path";
 import { EtcdClient, MemberCaller } from "../../../src/client/index.ts";
 import { Kv } from "../../../src/client/public/index.ts";
 import { MemberWorld } from "../../../src/server/testing/member-world.ts";
+import { needs } from "../../support/marks.ts";
 import { repositoryDirectory } from "../../support/reference.ts";
 
 const PACKAGES = join(repositoryDirectory, ".reference/checkers/express/node_modules");
 
-describe.skipIf(!existsSync(PACKAGES))("Express, which .ci/checkers installs", () => {
+needs({ express: existsSync(PACKAGES) }).describe("Express, which .ci/checkers installs", () => {
   let project, load, world, kv, app, server;
 
   beforeEach(async () => {

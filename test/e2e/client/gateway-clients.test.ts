@@ -7,14 +7,14 @@ import { join } from "node:path";
 import { makeAuthority } from "../../support/certificates.ts";
 import { ChunkedResponse } from "../../support/http-chunks.ts";
 import { TEST_MS, WAIT_MS } from "../../support/limits.ts";
-import { describeLong } from "../../support/long-test.ts";
+import { long, needs } from "../../support/marks.ts";
 import { startMember } from "../../support/reference-etcd.ts";
 import { until } from "../../support/until.ts";
 
 const hasEtcd3gw = existsSync("/usr/lib/python3/dist-packages/etcd3gw");
 
-describeLong("clients of the JSON gateway", () => {
-  test.skipIf(!hasEtcd3gw)(
+long.describe("clients of the JSON gateway", () => {
+  needs({ "python3-etcd3gw": hasEtcd3gw }).test(
     "etcd3gw receives every event (needs Debian's python3-etcd3gw)",
     async () => {
       const member = await startMember({ kind: "cairn" });

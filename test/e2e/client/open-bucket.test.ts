@@ -2,7 +2,7 @@
 import { afterAll, beforeAll, beforeEach, expect, spyOn, test } from "bun:test";
 import { readFileSync } from "node:fs";
 import { open } from "../../../src/client/embed/main.ts";
-import { describeLong } from "../../support/long-test.ts";
+import { long, needs } from "../../support/marks.ts";
 import { PROC } from "../../support/requirements.ts";
 import { until } from "../../support/until.ts";
 import { processesWith } from "../../support/user-project.ts";
@@ -58,7 +58,7 @@ function holdTakeover() {
   return resolve;
 }
 
-describeLong("open on a bucket", () => {
+long.describe("open on a bucket", () => {
   test("changes nothing without a valid call, whatever its options", async () => {
     await createStore();
     const stored = () => [...bucket.objects].filter(([name]) => !name.includes("/clock/"));
@@ -160,7 +160,7 @@ describeLong("open on a bucket", () => {
     expect(await kv.increment("a")).toBe(1);
   });
 
-  test.skipIf(process.platform !== "linux")("survives the loss of its member's port", async () => {
+  needs("a Linux kernel").test("survives the loss of its member's port", async () => {
     await using kv = await open(location);
     const [, port] = /127\.0\.0\.1:(\d+)/.exec(readFileSync(`${PROC}/${members()[0]}/cmdline`));
     using _other = Bun.listen({ hostname: "127.0.0.1", port: +port, socket: { data() {} } });

@@ -13,7 +13,7 @@ import { basename, dirname, join } from "node:path";
 import { startMember } from "../../../src/client/embed/index.ts";
 import { open } from "../../../src/client/embed/main.ts";
 import { cairnCommand } from "../../support/cairn-command.ts";
-import { describeLong } from "../../support/long-test.ts";
+import { long, needs } from "../../support/marks.ts";
 import { until } from "../../support/until.ts";
 import { createProject, membersOf } from "../../support/user-project.ts";
 
@@ -40,7 +40,7 @@ async function closedStore(name, options) {
   return join(project, name);
 }
 
-describeLong("cairn ctl and an embedded store", () => {
+long.describe("cairn ctl and an embedded store", () => {
   beforeAll(async () => {
     project = await createProject();
     warn = spyOn(console, "warn").mockImplementation(() => {});
@@ -169,7 +169,9 @@ describeLong("cairn ctl and an embedded store", () => {
     expect((await ctl("s3://bucket/store", "get", "a")).errors).toContain("cairn archive");
     expect(existsSync(join(project, "missing"))).toBe(false);
     expect(readdirSync(join(project, "empty"))).toEqual([]);
-    if (process.geteuid() !== 0) return;
+  });
+
+  needs("root").test("the store of another user is rejected, and stays unchanged", async () => {
     const store = await closedStore("foreign");
     const runs = readFileSync(join(store, "member", "runs"));
     chownSync(join(store, "member"), 1234, 1234);

@@ -6,8 +6,7 @@ import { startMember } from "../../../src/client/embed/index.ts";
 import { CompactedError, open } from "../../../src/client/embed/main.ts";
 import { cairnCommand } from "../../support/cairn-command.ts";
 import { freePort } from "../../support/cluster/ports.ts";
-import { describeLong, longTest } from "../../support/long-test.ts";
-import { testWithProgram } from "../../support/other-program.ts";
+import { long, needs } from "../../support/marks.ts";
 import { repositoryDirectory } from "../../support/reference.ts";
 import { until } from "../../support/until.ts";
 import { createProject, membersOf, RUNTIME, startProgram } from "../../support/user-project.ts";
@@ -75,7 +74,7 @@ async function startWorker(store, options) {
   return { stop };
 }
 
-longTest("a history is only shortened to what all other programs have asked for", async () => {
+long.test("a history is only shortened to what all other programs have asked for", async () => {
   const store = join(project, "shared");
   await using kv = await open(store, { history: "1h" });
   await kv.put("a", "1");
@@ -93,7 +92,7 @@ longTest("a history is only shortened to what all other programs have asked for"
   expect(await retentionAfter(store, { history: "1m" })).toBe("1m");
 });
 
-longTest(
+long.test(
   "a program without the option keeps its history, even while it has no member",
   async () => {
     const store = join(project, "unlimited");
@@ -109,7 +108,7 @@ longTest(
   },
 );
 
-longTest("a store without writes accepts the values of several workers silently", async () => {
+long.test("a store without writes accepts the values of several workers silently", async () => {
   const store = join(project, "workers");
   const workers = await Promise.all(
     ["1h", "1m", "1h", undefined].map((history) => startWorker(store, { history })),
@@ -119,7 +118,7 @@ longTest("a store without writes accepts the values of several workers silently"
   expect(warnings()).toEqual([]);
 });
 
-longTest("a user without the permission gets a client and one warning", async () => {
+long.test("a user without the permission gets a client and one warning", async () => {
   const store = join(project, "users");
   await using kv = await open(store, { history: "1h" });
   for (const name of ["root", "ann"]) await kv.etcd.userAdd({ name, password: "secret" });
@@ -133,7 +132,7 @@ longTest("a user without the permission gets a client and one warning", async ()
   expect(await retentionAfter(store, { user: "root", password: "secret" })).toBe("1h");
 });
 
-longTest(
+long.test(
   "a history replaces a number of revisions, and old versions are then removed",
   async () => {
     await using kv = await open(":memory:");
@@ -153,7 +152,7 @@ longTest(
   },
 );
 
-longTest("a longer history applies before the stored one compacts", async () => {
+long.test("a longer history applies before the stored one compacts", async () => {
   const store = join(project, "extended");
   const first = await open(store, { history: "2s" });
   const { revision } = await first.put("a", "old");
@@ -165,7 +164,7 @@ longTest("a longer history applies before the stored one compacts", async () => 
   expect(String(await kv.get("a", { at: revision }))).toBe("old");
 });
 
-longTest("a history applies although the member has just been killed", async () => {
+long.test("a history applies although the member has just been killed", async () => {
   const store = join(project, "killed");
   await using _first = await open(store, { history: "1m", timeout: "1m" });
   process.kill(membersOf(store)[0], "SIGKILL");
@@ -184,7 +183,7 @@ async function outlastHistory(kv) {
   );
 }
 
-longTest("a quiet watch and a slow list outlast a short history and a crash", async () => {
+long.test("a quiet watch and a slow list outlast a short history and a crash", async () => {
   const store = join(project, "readers");
   await using kv = await open(store, { history: "1s", timeout: "1m" });
   await Promise.all(Array.from({ length: 150 }, (_, at) => kv.put(`k/${at}`, "")));
@@ -198,7 +197,7 @@ longTest("a quiet watch and a slow list outlast a short history and a crash", as
   expect(await Array.fromAsync(list)).toHaveLength(149);
 });
 
-longTest(
+long.test(
   "the guide's consumer handles the orders that were compacted while it was stopped",
   async () => {
     const guide = readFileSync(join(repositoryDirectory, "docs", "guides", "client.md"), "utf8");
@@ -222,7 +221,7 @@ longTest(
   },
 );
 
-longTest(
+long.test(
   "a list does not continue in a restored snapshot that has older values of its keys",
   async () => {
     const [port, snapshot, dataDir] = [
@@ -258,15 +257,15 @@ longTest(
   },
 );
 
-longTest("a cluster keeps its own setting, and the option warns once", async () => {
+long.test("a cluster keeps its own setting, and the option warns once", async () => {
   await using member = await startMember();
   expect(await retentionAfter(member.url, { history: "1h" })).toBe("");
   expect(await retentionAfter(member.url, { history: "2h" })).toBe("");
   expect(warnings()).toEqual([expect.stringContaining("a cluster keeps its own setting")]);
 });
 
-describeLong("a bucket", () => {
-  testWithProgram("minio", "minio", "remembers its history for the next program", async () => {
+long.describe("a bucket", () => {
+  needs("minio").test("remembers its history for the next program", async () => {
     const s3 = await startS3("minio");
     const bucket = `s3://${BUCKET}/${crypto.randomUUID()}`;
     const run = async (body) => {

@@ -1,5 +1,5 @@
 // What a program that embeds a member meets in cron jobs, services and containers.
-import { afterAll, beforeAll, describe, expect, spyOn, test } from "bun:test";
+import { afterAll, beforeAll, expect, spyOn, test } from "bun:test";
 import { getEventListeners } from "node:events";
 import {
   cpSync,
@@ -15,8 +15,7 @@ import { CAIRN_VERSION } from "../../../src/base/version.ts";
 import { startMember } from "../../../src/client/embed/index.ts";
 import { open } from "../../../src/client/embed/main.ts";
 import { freePort } from "../../support/cluster/ports.ts";
-import { describeLong } from "../../support/long-test.ts";
-import { hasProgram } from "../../support/other-program.ts";
+import { long, needs } from "../../support/marks.ts";
 import { until } from "../../support/until.ts";
 import { createProject, membersOf, startProgram } from "../../support/user-project.ts";
 
@@ -32,9 +31,7 @@ async function run(prefix, code) {
   return (await child.stdout.text()).trim();
 }
 
-const describeOnNode = hasProgram("node") ? describeLong : describe.skip;
-
-describeOnNode("the life of an embedded member (needs Node)", () => {
+long.needs("node").describe("the life of an embedded member (needs Node)", () => {
   beforeAll(async () => {
     project = await createProject();
     warn = spyOn(console, "warn").mockImplementation(() => {});
@@ -357,7 +354,7 @@ describeOnNode("the life of an embedded member (needs Node)", () => {
   const unshare = ["unshare", "--map-current-user", "--keep-caps", "--mount"];
   const canMount = Bun.which("unshare") !== null && Bun.spawnSync([...unshare, "true"]).success;
 
-  test.skipIf(!canMount)(
+  needs({ "a mount namespace": canMount }).test(
     "a member keeps no descriptor of its program, and needs no /tmp",
     async () => {
       // The repository may be in /tmp, so that stays readable.
@@ -377,17 +374,20 @@ describeOnNode("the life of an embedded member (needs Node)", () => {
     },
   );
 
-  test.skipIf(!canMount)("a second member is rejected although it gets the lock", async () => {
-    const [store, view] = [join(project, "mounts"), join(project, "view")];
-    await using kv = await open(store);
-    // The view has its own files to lock, but the same record.
-    cpSync(store, view, { recursive: true });
-    const script = 'mount --bind mounts/member/owner view/member/owner && exec "$@"';
-    const code =
-      'import { open } from "cairn-kv"; await open("view").catch((error) => console.log(error.message));';
-    expect(await run([...unshare, "sh", "-c", script, "sh"], code)).toContain(
-      "another member is using",
-    );
-    expect(await kv.increment("a")).toBe(1);
-  });
+  needs({ "a mount namespace": canMount }).test(
+    "a second member is rejected although it gets the lock",
+    async () => {
+      const [store, view] = [join(project, "mounts"), join(project, "view")];
+      await using kv = await open(store);
+      // The view has its own files to lock, but the same record.
+      cpSync(store, view, { recursive: true });
+      const script = 'mount --bind mounts/member/owner view/member/owner && exec "$@"';
+      const code =
+        'import { open } from "cairn-kv"; await open("view").catch((error) => console.log(error.message));';
+      expect(await run([...unshare, "sh", "-c", script, "sh"], code)).toContain(
+        "another member is using",
+      );
+      expect(await kv.increment("a")).toBe(1);
+    },
+  );
 });

@@ -16,8 +16,7 @@ import { CAIRN_VERSION } from "../../../src/base/version.ts";
 import { startMember } from "../../../src/client/embed/index.ts";
 import { open } from "../../../src/client/embed/main.ts";
 import { cairnCommand } from "../../support/cairn-command.ts";
-import { describeLong, longTest } from "../../support/long-test.ts";
-import { testWithProgram } from "../../support/other-program.ts";
+import { long, needs } from "../../support/marks.ts";
 import { repositoryDirectory } from "../../support/reference.ts";
 import { until } from "../../support/until.ts";
 import {
@@ -67,7 +66,7 @@ test("every name of a directory reaches one member, which stops with the last cl
   expect(membersOf(store)).toEqual([]);
 });
 
-longTest(
+long.test(
   "a directory that another kind of member has locked is an error, but its address opens",
   async () => {
     const store = join(project, "locked");
@@ -84,7 +83,7 @@ test("options of a member and unusable paths are rejected", async () => {
   await expect(open(import.meta.path)).rejects.toThrow("it is not a directory");
 });
 
-describeLong("open", () => {
+long.describe("open", () => {
   test("memory is shared until its last client is closed", async () => {
     const [first, second] = await Promise.all([open(":memory:"), open(":memory:")]);
     await first.put("a", "1");
@@ -151,18 +150,23 @@ describeLong("open", () => {
 
   const unshare = ["unshare", "--map-current-user", "--keep-caps", "--mount"];
   const canMount = Bun.which("unshare") !== null && Bun.spawnSync([...unshare, "true"]).success;
-  test.skipIf(!canMount)("containers that share /tmp each get their own directory", async () => {
-    const [store, volume] = [join(project, "mounted"), join(project, "volume")];
-    await using kv = await open(store);
-    await kv.put("a", "10");
-    mkdirSync(volume);
-    const code = `import { open } from "cairn-kv";
+  needs({ "a mount namespace": canMount }).test(
+    "containers that share /tmp each get their own directory",
+    async () => {
+      const [store, volume] = [join(project, "mounted"), join(project, "volume")];
+      await using kv = await open(store);
+      await kv.put("a", "10");
+      mkdirSync(volume);
+      const code = `import { open } from "cairn-kv";
       await using kv = await open("mounted");
       console.log(String(await kv.increment("a")));`;
-    const mount = ["sh", "-c", 'mount --bind volume mounted && exec "$@"', "sh"];
-    const child = Bun.spawn([...unshare, ...mount, process.execPath, "-e", code], { cwd: project });
-    expect([await child.stdout.text(), String(await kv.get("a"))]).toEqual(["1\n", "10"]);
-  });
+      const mount = ["sh", "-c", 'mount --bind volume mounted && exec "$@"', "sh"];
+      const child = Bun.spawn([...unshare, ...mount, process.execPath, "-e", code], {
+        cwd: project,
+      });
+      expect([await child.stdout.text(), String(await kv.get("a"))]).toEqual(["1\n", "10"]);
+    },
+  );
 
   test("another version is rejected while the directory is in use", async () => {
     const store = join(project, "versions");
@@ -176,7 +180,7 @@ describeLong("open", () => {
 
   for (const [name, runtime] of Object.entries({ Node: "node", Bun: process.execPath })) {
     const title = `on ${name}, an idle store lets a program exit, but a watch or a lock does not`;
-    testWithProgram(runtime, "nodejs", title, async () => {
+    needs(runtime).test(title, async () => {
       const store = join(project, name);
       const start = (body, location = store) => startProgram(project, location, body, runtime);
       const holder = start('await kv.lock("lock", { ttl: "10m" }); console.log("locked");');
@@ -205,7 +209,7 @@ describeLong("open", () => {
     expect([await child.exited, await kv.leader("worker")]).toEqual([0, null]);
   });
 
-  testWithProgram("minio", "minio", "a bucket outlives its member and its program", async () => {
+  needs("minio").test("a bucket outlives its member and its program", async () => {
     const s3 = await startS3("minio");
     const bucket = `s3://${BUCKET}/${crypto.randomUUID()}`;
     const members = () => processesWith(`--archive=${bucket}`);

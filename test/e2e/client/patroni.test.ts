@@ -4,11 +4,10 @@ import { join } from "node:path";
 import { cairnCommand } from "../../support/cairn-command.ts";
 import { ClusterProcesses } from "../../support/cluster/cluster-processes.ts";
 import { WAIT_MS } from "../../support/limits.ts";
-import { describeLong } from "../../support/long-test.ts";
-import { describeWithProgram } from "../../support/other-program.ts";
+import { long, needs } from "../../support/marks.ts";
 
-describeLong("Patroni", () =>
-  describeWithProgram("patroni", "Debian's package patroni", "while authentication is off", () => {
+long.describe("Patroni", () =>
+  needs("patroni").describe("while authentication is off", () => {
     let cluster: ClusterProcesses;
     beforeAll(async () => {
       cluster = await ClusterProcesses.start({ command: cairnCommand("server"), size: 1 });

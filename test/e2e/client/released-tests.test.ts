@@ -1,11 +1,11 @@
 // Runs the client tests and the examples of earlier releases against today's packages. They are taken from the git
 // history, with their own helpers, and only the entry points of the packages are replaced.
-import { afterAll, beforeAll, expect, test } from "bun:test";
+import { afterAll, expect } from "bun:test";
 import { mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { Cluster } from "../../bench/compare/cluster.ts";
-import { describeLong, hasLongTests } from "../../support/long-test.ts";
+import { long, needs } from "../../support/marks.ts";
 import { repositoryDirectory } from "../../support/reference.ts";
 import { extractRelease, hasCommit } from "../../support/released-program.ts";
 import { serveFaults } from "./serve-faults.ts";
@@ -88,9 +88,9 @@ const RELEASES = [
 ];
 
 const root = mkdtempSync(join(tmpdir(), "cairn-released-tests-"));
-beforeAll(() => {
+long.beforeAll(() => {
   for (const { commit, entryPoints } of RELEASES) {
-    if (hasLongTests && hasCommit(commit)) writeRelease(commit, entryPoints, join(root, commit));
+    if (hasCommit(commit)) writeRelease(commit, entryPoints, join(root, commit));
   }
 });
 afterAll(() => rmSync(root, { recursive: true }));
@@ -127,8 +127,8 @@ async function edit(path: string, from: string, to: string): Promise<void> {
 }
 
 for (const { commit, scenarios, scenarioEdit, outdated, edits = [], hasRacyExample } of RELEASES) {
-  describeLong(`today's packages pass what ${commit} had`, () => {
-    const testIfCloned = test.concurrent.skipIf(!hasCommit(commit));
+  long.describe(`today's packages pass what ${commit} had`, () => {
+    const testIfCloned = needs(`commit ${commit}`).test.concurrent;
     const directory = join(root, commit);
 
     testIfCloned("unit tests", async () => {

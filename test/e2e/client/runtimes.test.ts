@@ -1,14 +1,12 @@
 // Runs the scenarios with the built library on Node, Bun and Deno, against cairn and a real etcd. CAIRN_CLIENT_RUNS
 // chooses others, such as "bun-cairn-tls,node-etcd-fetch". The remaining combinations run only the sequences of faults.
-import { afterAll, beforeAll, expect, test } from "bun:test";
+import { afterAll, expect } from "bun:test";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { writeLibrary } from "../../../build/client/main.ts";
 import { Cluster, writeCertificates } from "../../bench/compare/cluster.ts";
-import { describeLong, hasLongTests } from "../../support/long-test.ts";
-import { hasProgram } from "../../support/other-program.ts";
-import { referenceDirectory } from "../../support/reference.ts";
+import { long, needs } from "../../support/marks.ts";
 import type { MemberKind } from "../../support/reference-etcd.ts";
 import { serveFaults } from "./serve-faults.ts";
 
@@ -24,8 +22,7 @@ const chosen = requested ?? [...FULL_RUNS, ...FAULT_RUNS];
 
 const directory = mkdtempSync(join(tmpdir(), "cairn-client-"));
 
-beforeAll(async () => {
-  if (!hasLongTests) return;
+long.beforeAll(async () => {
   await writeLibrary("client", directory);
   await Bun.build({
     entrypoints: [join(import.meta.dir, "scenarios.ts")],
@@ -48,19 +45,12 @@ beforeAll(async () => {
 });
 afterAll(() => rmSync(directory, { recursive: true }));
 
-describeLong("cairn-kv/client", () => {
+long.describe("cairn-kv/client", () => {
   for (const run of chosen) {
     const [runtime, kind, transport] = run.split("-") as [string, MemberKind, string?];
     const command = COMMANDS[runtime]!;
-    const missing = [
-      ...(hasProgram(command[0]!) ? [] : [runtime]),
-      ...(kind === "etcd" && referenceDirectory() === null ? ["the reference etcd"] : []),
-    ];
-    if (missing.length > 0) {
-      test.skip(`${run} (skipped: ${missing.join(" and ")} is not here)`, () => {});
-      continue;
-    }
-    test.concurrent(run, async () => {
+    const servers = kind === "etcd" ? ["etcd"] : [];
+    needs(command[0]!, ...servers).test.concurrent(run, async () => {
       const own = join(directory, run);
       const certificates = transport === "tls" ? await writeCertificates(own) : null;
       // The scenarios need leases of two seconds and freeze leaders, so the election timeout stays at one second.

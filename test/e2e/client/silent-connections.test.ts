@@ -2,13 +2,13 @@
  * Connections stay open for days without a byte, and machines, routers and laptops vanish without a word. The system
  * can notice that if it was asked to.
  */
-import { expect, test } from "bun:test";
+import { expect } from "bun:test";
 import { readFileSync } from "node:fs";
 import { Client } from "../../../src/client/index.ts";
 import { BunClock } from "../../../src/io/bun/index.ts";
 import { CertificateDirectory, makeAuthority } from "../../support/certificates.ts";
 import { startFixture } from "../../support/grpc-fixture.ts";
-import { lacks } from "../../support/requirements.ts";
+import { needs } from "../../support/marks.ts";
 import { until } from "../../support/until.ts";
 
 const ESTABLISHED = "01";
@@ -26,7 +26,7 @@ function watchedEnds(port: number): number {
     .filter(([, , , , , timer]) => timer?.startsWith(KEEPALIVE_TIMER)).length;
 }
 
-test.skipIf(lacks("linux")).each(["http", "https"])(
+needs("linux").test.each(["http", "https"])(
   "both ends of a silent connection find out when the other one is gone (%s)",
   async (scheme) => {
     const directory = new CertificateDirectory();

@@ -8,17 +8,17 @@ import type { JsonObject } from "../../conformance/differential/plain.ts";
 import type { ClusterMember } from "../../support/cluster/cluster-member.ts";
 import { type ClusterOptions, ClusterProcesses } from "../../support/cluster/cluster-processes.ts";
 import { TEST_MS } from "../../support/limits.ts";
-import { describeLong, describeLongWithReference } from "../../support/long-test.ts";
+import { long } from "../../support/marks.ts";
 import { type MemberKind, serverCommand } from "../../support/reference-etcd.ts";
 
 const KEYS = 20;
 const ALL = { key: "\0", range_end: "\0", count_only: true };
 
 const FORCED = "whose majority is lost goes on from one member's data";
-describeLongWithReference("a cluster of etcd", () => {
+long.needs("etcd").describe("a cluster of etcd", () => {
   test.concurrent(FORCED, () => forced("etcd"), TEST_MS);
 });
-describeLong("a cluster of cairn", () => {
+long.describe("a cluster of cairn", () => {
   test.concurrent(FORCED, () => forced("cairn"), TEST_MS);
   test.concurrent(
     "that is forced onto one member keeps what was acknowledged",

@@ -1,14 +1,14 @@
 // Members that do not belong, or start with wrong words, are refused with the cause named, and the cluster they were
 // pointed at goes on, in etcd's words. CAIRN_REFUSALS_OF_ETCD=1 asks the real etcd too.
 
-import { afterAll, beforeAll, describe, expect, test } from "bun:test";
+import { afterAll, beforeAll, expect, test } from "bun:test";
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { method } from "../../conformance/differential/grpc-client.ts";
 import { ClusterMember } from "../../support/cluster/cluster-member.ts";
 import { ClusterProcesses, QUICK_EXIT } from "../../support/cluster/cluster-processes.ts";
 import { TEST_MS } from "../../support/limits.ts";
-import { describeLong, describeLongWithReference } from "../../support/long-test.ts";
+import { long } from "../../support/marks.ts";
 import { type MemberKind, serverCommand } from "../../support/reference-etcd.ts";
 
 /** What a member's log must say, and with which code its process must end; null: it goes on, and is not healthy. */
@@ -17,17 +17,15 @@ interface Refusal {
   readonly code: number | null;
 }
 
-describeLong("a cluster of cairn refuses", () => refusals("cairn"));
+long.describe("a cluster of cairn refuses", () => refusals("cairn"));
 
 // What is expected was written down from the real etcd; it need not be asked every time.
-if (process.env.CAIRN_REFUSALS_OF_ETCD) {
-  describeLongWithReference("a cluster of etcd refuses", () => refusals("etcd"));
-} else {
-  describe.skip("a cluster of etcd refuses (skipped: set CAIRN_REFUSALS_OF_ETCD)", () =>
-    refusals("etcd"));
-}
+const onRequest = long.needs("etcd", {
+  CAIRN_REFUSALS_OF_ETCD: Boolean(process.env.CAIRN_REFUSALS_OF_ETCD),
+});
+onRequest.describe("a cluster of etcd refuses", () => refusals("etcd"));
 
-describeLongWithReference("cairn refuses a cluster of etcd", () => {
+long.needs("etcd").describe("cairn refuses a cluster of etcd", () => {
   test(
     "that it was added to, and leaves nothing behind",
     async () => {

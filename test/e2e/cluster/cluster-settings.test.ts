@@ -7,13 +7,13 @@ import { okOf } from "../../conformance/differential/side.ts";
 import { cairnCommand } from "../../support/cairn-command.ts";
 import { ClusterProcesses } from "../../support/cluster/cluster-processes.ts";
 import { TEST_MS, WAIT_MS } from "../../support/limits.ts";
-import { describeLong } from "../../support/long-test.ts";
+import { long } from "../../support/marks.ts";
 import { runProgram } from "../../support/run-program.ts";
 
 const MIB = 1024 * 1024;
 const LARGE = "x".repeat(4 * MIB);
 
-describeLong("settings of a cluster", () => {
+long.describe("settings of a cluster", () => {
   let cluster: ClusterProcesses;
 
   beforeAll(async () => {

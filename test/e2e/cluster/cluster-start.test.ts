@@ -1,7 +1,7 @@
 // Starts into a cluster that must be refused, beside the real etcd: a member that says what the test wants answers
 // both.
 import { afterAll, afterEach, expect, test } from "bun:test";
-import { describeWithReference } from "../../support/reference.ts";
+import { needs } from "../../support/marks.ts";
 import type { MemberKind } from "../../support/reference-etcd.ts";
 import { memberFlags, removeServerDirectories, run } from "../../support/server-process.ts";
 
@@ -85,7 +85,7 @@ const member = (id: number | bigint, url: string, rest = ""): string =>
 const started = (name: string): string => `,"name":"${name}","clientURLs":["http://127.0.0.1:9"]`;
 const GOOD = `[${member(5, OWN)},${member(9, "HERE", started("o"))}]`;
 
-describeWithReference("a refused start into a cluster, beside the real etcd", () => {
+needs("etcd").describe("a refused start into a cluster, beside the real etcd", () => {
   test.each([
     [["--initial-cluster-state=existing"]],
     [["--initial-cluster-state=existing", `--initial-cluster=m=${OWN},o=${NOBODY}`]],

@@ -1,6 +1,6 @@
 // Members of a new cluster find each other through another cluster, of cairn or of etcd.
 
-import { afterAll, describe, expect, test } from "bun:test";
+import { afterAll, expect } from "bun:test";
 import { mkdtempSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -8,8 +8,7 @@ import { utf8 } from "../../../src/base/bytes.ts";
 import { Client } from "../../../src/client/index.ts";
 import { BunClock } from "../../../src/io/bun/index.ts";
 import { TEST_MS } from "../../support/limits.ts";
-import { concurrentLongTest } from "../../support/long-test.ts";
-import { referenceDirectory } from "../../support/reference.ts";
+import { long } from "../../support/marks.ts";
 import {
   freePort,
   type Member,
@@ -18,6 +17,8 @@ import {
   startMember,
 } from "../../support/reference-etcd.ts";
 import { until } from "../../support/until.ts";
+
+const { describe, test } = long;
 
 const clock = new BunClock();
 const members: Member[] = [];
@@ -41,7 +42,7 @@ async function joining(name: string, registry: Member, ...more: string[]): Promi
 describe("a new cluster meets at a registry", () => {
   const kinds: MemberKind[] = ["cairn", "etcd"];
   for (const kind of kinds) {
-    test.concurrent.skipIf(kind === "etcd" && referenceDirectory() === null)(
+    (kind === "etcd" ? long.needs("etcd").test : test).concurrent(
       `of ${kind}, and whoever comes too late is refused`,
       async () => {
         const registry = await startMember({ kind });
@@ -69,7 +70,7 @@ describe("a new cluster meets at a registry", () => {
   }
 });
 
-concurrentLongTest("a member logs in at the registry with an auth token", async () => {
+test.concurrent("a member logs in at the registry with an auth token", async () => {
   const registry = await startMember({ kind: "cairn" });
   members.push(registry);
   const client = clientOf(registry);

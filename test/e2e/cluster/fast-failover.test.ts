@@ -5,7 +5,7 @@ import { downGraceMs } from "../../../src/peer/index.ts";
 import { method } from "../../conformance/differential/grpc-client.ts";
 import { cairnCommand } from "../../support/cairn-command.ts";
 import { ClusterProcesses } from "../../support/cluster/cluster-processes.ts";
-import { concurrentLongTest } from "../../support/long-test.ts";
+import { long } from "../../support/marks.ts";
 
 const ELECTION_MS = 50_000;
 /** A candidate waits for slow voters until its next tick, so rare ticks prevent split votes. */
@@ -76,16 +76,21 @@ async function expectTerm(cluster, members, term: number): Promise<void> {
 }
 
 for (const size of [3, 5]) {
-  concurrentLongTest(`a killed leader of ${size} members is replaced in one election`, async () => {
-    await using cluster = create(size, false);
-    const { leader, followers, term } = await start(cluster);
-    await leader.kill();
-    await expectTerm(cluster, followers, term + 1);
-    expect(followers.filter((each) => count(each, FAILOVER) > 0).length).toBeGreaterThan(size / 2);
-  });
+  long.test.concurrent(
+    `a killed leader of ${size} members is replaced in one election`,
+    async () => {
+      await using cluster = create(size, false);
+      const { leader, followers, term } = await start(cluster);
+      await leader.kill();
+      await expectTerm(cluster, followers, term + 1);
+      expect(followers.filter((each) => count(each, FAILOVER) > 0).length).toBeGreaterThan(
+        size / 2,
+      );
+    },
+  );
 }
 
-concurrentLongTest("restarting proxies and a bad link do not depose the leader", async () => {
+long.test.concurrent("restarting proxies and a bad link do not depose the leader", async () => {
   await using cluster = create(3, true);
   const { leader, followers, term } = await start(cluster);
   /** Stops the proxies in front of these members, and restarts them in this order. */

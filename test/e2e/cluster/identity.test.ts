@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { quickCluster } from "../../support/cluster/cluster-processes.ts";
 import { ManagedCluster } from "../../support/cluster/managed-cluster.ts";
 import { TEST_MS } from "../../support/limits.ts";
-import { concurrentLongTest } from "../../support/long-test.ts";
+import { long } from "../../support/marks.ts";
 
 async function start(cluster, ...members): Promise<void> {
   cluster.start(...members);
@@ -24,7 +24,7 @@ function waitForDoctor(cluster, member, text: string): Promise<void> {
   });
 }
 
-concurrentLongTest(
+long.test.concurrent(
   "Raft and snapshot connections require the join secret, and members prove it",
   async () => {
     await using cluster = await ManagedCluster.create();
@@ -51,7 +51,7 @@ concurrentLongTest(
   TEST_MS,
 );
 
-concurrentLongTest(
+long.test.concurrent(
   "the doctor reports a second cluster, which stops its writes unless it has --ignore-cluster",
   async () => {
     await using cluster = await ManagedCluster.create(quickCluster);
@@ -89,7 +89,7 @@ concurrentLongTest(
   TEST_MS,
 );
 
-concurrentLongTest(
+long.test.concurrent(
   "with --idle-exit, the followers stay while the leader has a client, and exit afterwards",
   async () => {
     await using cluster = await ManagedCluster.create({ hasArchive: true });

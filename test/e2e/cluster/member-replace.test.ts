@@ -5,9 +5,9 @@ import { cairnCommand } from "../../support/cairn-command.ts";
 import type { ClusterMember } from "../../support/cluster/cluster-member.ts";
 import { ClusterProcesses } from "../../support/cluster/cluster-processes.ts";
 import { TEST_MS } from "../../support/limits.ts";
-import { describeLong } from "../../support/long-test.ts";
+import { long } from "../../support/marks.ts";
 
-describeLong("members that are added and replaced", () => {
+long.describe("members that are added and replaced", () => {
   let cluster: ClusterProcesses;
 
   beforeAll(async () => {

@@ -1,20 +1,22 @@
 // Members among name servers that are silent, that refuse, and that know IPv6 addresses alone.
 
-import { afterAll, afterEach, describe, expect, test } from "bun:test";
+import { afterAll, afterEach, expect } from "bun:test";
 import { utf8 } from "../../../src/base/bytes.ts";
 import { Client } from "../../../src/client/index.ts";
 import { BunClock } from "../../../src/io/bun/index.ts";
 import { CertificateDirectory, makeAuthority } from "../../support/certificates.ts";
 import { TEST_MS } from "../../support/limits.ts";
-import { PrivateDns, privateDnsProblem } from "../../support/private-dns.ts";
+import { long } from "../../support/marks.ts";
+import { canUsePrivateDns, PrivateDns } from "../../support/private-dns.ts";
 import { freePort, type Member, startMember } from "../../support/reference-etcd.ts";
 import { until } from "../../support/until.ts";
 
+const { test } = long;
+
 const SIX = "six.cairn.test";
 const SILENT = ["a", "b", "c", "d"].map((name) => `${name}.silent.test`);
-const problem = privateDnsProblem();
 
-describe.skipIf(problem !== null)(`name servers${problem ? ` (${problem})` : ""}`, () => {
+long.needs({ "a mount namespace": canUsePrivateDns() }).describe("name servers", () => {
   let member: Member | null = null;
   let dns: PrivateDns | null = null;
 

@@ -7,9 +7,8 @@ import { join } from "node:path";
 import { GrpcClient, method } from "../../conformance/differential/grpc-client.ts";
 import type { JsonObject } from "../../conformance/differential/plain.ts";
 import { okOf } from "../../conformance/differential/side.ts";
-import { cairnExists } from "../../support/cairn-command.ts";
 import { TEST_MS } from "../../support/limits.ts";
-import { longTest } from "../../support/long-test.ts";
+import { long } from "../../support/marks.ts";
 import { repositoryDirectory } from "../../support/reference.ts";
 import { freePort, type Member, spawnMember, startMember } from "../../support/reference-etcd.ts";
 import { until } from "../../support/until.ts";
@@ -24,7 +23,7 @@ const ARCHIVE = join(
 );
 const PEER_PORTS = [14943, 14945, 14947];
 
-describe.skipIf(!cairnExists())("members that were promoted under etcd 3.5.16", () => {
+describe("members that were promoted under etcd 3.5.16", () => {
   const directory = mkdtempSync(join(tmpdir(), "cairn-promoted-"));
   const members: Member[] = [];
   afterAll(async () => {
@@ -32,7 +31,7 @@ describe.skipIf(!cairnExists())("members that were promoted under etcd 3.5.16", 
     rmSync(directory, { recursive: true, force: true });
   });
 
-  longTest(
+  long.test(
     "one of three decides nothing, and together they have every acknowledged write",
     async () => {
       expect(Bun.spawnSync(["tar", "-C", directory, "-xzf", ARCHIVE]).exitCode).toBe(0);

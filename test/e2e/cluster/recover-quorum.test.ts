@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { quickCluster } from "../../support/cluster/cluster-processes.ts";
 import { ManagedCluster } from "../../support/cluster/managed-cluster.ts";
 import { TEST_MS } from "../../support/limits.ts";
-import { concurrentLongTest } from "../../support/long-test.ts";
+import { long } from "../../support/marks.ts";
 
 const RAISED_REVISION = 10_000_000_000;
 const isMark = (name) => /^\d+$/.test(name);
@@ -62,7 +62,7 @@ async function currentMarks(cluster) {
   return readdirSync(directory).filter(isMark);
 }
 
-concurrentLongTest(
+long.test.concurrent(
   "removed members of a self-managed cluster elect no leader while the survivor is down",
   async () => {
     await using cluster = await create(true);
@@ -110,7 +110,7 @@ describe.each([
     await expectRecovered(cluster, lost[0]);
   }
 
-  concurrentLongTest(
+  long.test.concurrent(
     "continues its timeline with the data of a running survivor",
     async () => {
       await using cluster = await create(true);
@@ -133,7 +133,7 @@ describe.each([
     TEST_MS,
   );
 
-  concurrentLongTest(
+  long.test.concurrent(
     "restores the archive if the survivor is behind it",
     async () => {
       await using cluster = await create(true);
@@ -165,7 +165,7 @@ describe.each([
     TEST_MS,
   );
 
-  concurrentLongTest(
+  long.test.concurrent(
     "rejects a stopped survivor, and recovers without an archive once it runs",
     async () => {
       await using cluster = await create(false);
@@ -184,7 +184,7 @@ describe.each([
   );
 });
 
-concurrentLongTest(
+long.test.concurrent(
   "a survivor does not take an archive that is not mounted for one without writes",
   async () => {
     await using cluster = await create(true);
@@ -210,7 +210,7 @@ concurrentLongTest(
   TEST_MS,
 );
 
-concurrentLongTest(
+long.test.concurrent(
   "a survivor with --wal-dir that is behind the archive recovers as the error says",
   async () => {
     await using cluster = await create(true);

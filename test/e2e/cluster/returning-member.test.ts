@@ -3,11 +3,11 @@ import { expect } from "bun:test";
 import { method } from "../../conformance/differential/grpc-client.ts";
 import { cairnCommand } from "../../support/cairn-command.ts";
 import { ClusterProcesses } from "../../support/cluster/cluster-processes.ts";
-import { longTest } from "../../support/long-test.ts";
+import { long } from "../../support/marks.ts";
 import { until } from "../../support/until.ts";
 import { Operator } from "../member/doctor-operator.ts";
 
-longTest(
+long.test(
   "a member that catches up at its start serves only probes and its status, over HTTP/1",
   async () => {
     await using cluster = await ClusterProcesses.start({

@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { method } from "../../conformance/differential/grpc-client.ts";
 import { ClusterProcesses } from "../../support/cluster/cluster-processes.ts";
 import { TEST_MS } from "../../support/limits.ts";
-import { describeLongWithReference } from "../../support/long-test.ts";
+import { long } from "../../support/marks.ts";
 import { serverCommand } from "../../support/reference-etcd.ts";
 
 const isConverted = (member) => existsSync(join(member.dataDirectory, "member", "wal.etcd"));
@@ -16,7 +16,7 @@ function restartAs(kind, cluster, member) {
   cluster.restart(member);
 }
 
-describeLongWithReference("a rolling change from etcd to cairn", () => {
+long.needs("etcd").describe("a rolling change from etcd to cairn", () => {
   test(
     "is rejected at the first member, can be rolled back, and succeeds for all at once",
     async () => {

@@ -9,7 +9,7 @@ import { quickCluster } from "../../support/cluster/cluster-processes.ts";
 import { ManagedCluster } from "../../support/cluster/managed-cluster.ts";
 import { raiseTerm, termOf } from "../../support/cluster/raft-term.ts";
 import { TEST_MS } from "../../support/limits.ts";
-import { concurrentLongTest, hasLongTests } from "../../support/long-test.ts";
+import { hasLongTests, long } from "../../support/marks.ts";
 import { releasedProgram } from "../../support/released-program.ts";
 
 const RELEASE_0_2_0 = "3a1f89b";
@@ -57,7 +57,7 @@ describe("a self-managed cluster", () => {
     await expectAllWrites(cluster, member);
   });
 
-  concurrentLongTest(
+  long.test.concurrent(
     "waits for all founders, and rejects a member with another token",
     async () => {
       await using cluster = await ManagedCluster.create();
@@ -77,7 +77,7 @@ describe("a self-managed cluster", () => {
     TEST_MS,
   );
 
-  concurrentLongTest(
+  long.test.concurrent(
     "replaces every disk in turn, grows and shrinks",
     async () => {
       await using cluster = await ManagedCluster.create(quickCluster);
@@ -110,7 +110,7 @@ describe("a self-managed cluster", () => {
     TEST_MS,
   );
 
-  concurrentLongTest(
+  long.test.concurrent(
     "recovers without its archive only if the operator allows it",
     async () => {
       await using cluster = await ManagedCluster.create({ ...quickCluster, hasArchive: true });
@@ -142,7 +142,7 @@ describe("a self-managed cluster", () => {
     TEST_MS,
   );
 
-  concurrentLongTest(
+  long.test.concurrent(
     "recovers from a lost quorum only with the command that the doctor names",
     async () => {
       await using cluster = await ManagedCluster.create(quickCluster);
@@ -184,7 +184,7 @@ describe("a self-managed cluster", () => {
     TEST_MS,
   );
 
-  concurrentLongTest(
+  long.test.concurrent(
     "reports a restarted sole voter as ready only once its client port is open",
     async () => {
       await using cluster = await ManagedCluster.create();
@@ -201,7 +201,7 @@ describe("a self-managed cluster", () => {
     TEST_MS,
   );
 
-  concurrentLongTest(
+  long.test.concurrent(
     "lets a member that has started without a quorum serve once the others return",
     async () => {
       await using cluster = await ManagedCluster.create(quickCluster);
@@ -223,7 +223,7 @@ describe("a self-managed cluster", () => {
     TEST_MS,
   );
 
-  concurrentLongTest(
+  long.test.concurrent(
     "wakes on empty disks after a clean stop, and after a crash only with a flag",
     async () => {
       await using cluster = await ManagedCluster.create({ hasArchive: true });
@@ -257,7 +257,7 @@ describe("a self-managed cluster", () => {
     TEST_MS,
   );
 
-  test.concurrent.skipIf(released === null)(
+  long.needs(`commit ${RELEASE_0_2_0}`).test.concurrent(
     "takes over from release 0.2.0 one member at a time",
     async () => {
       await using cluster = await ManagedCluster.create();

@@ -4,10 +4,10 @@ import { expect } from "bun:test";
 import { mkdtempSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { longTest } from "../../support/long-test.ts";
+import { long } from "../../support/marks.ts";
 import { freePort, startMember } from "../../support/reference-etcd.ts";
 
-longTest("a member serves with unusual listener and advertised URLs", async () => {
+long.test("a member serves with unusual listener and advertised URLs", async () => {
   const directory = mkdtempSync(join(tmpdir(), "cairn-url-forms-"));
   const socket = join(directory, "metrics.sock");
   const shared = `127.0.0.1:${await freePort()}`;

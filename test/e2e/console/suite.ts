@@ -1,14 +1,12 @@
 // Shared parts of the console's browser tests.
 
-import { afterAll, beforeAll, describe, expect } from "bun:test";
+import { afterAll, beforeAll, expect } from "bun:test";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import type { Browser, Page } from "playwright-core";
-import { describeLong } from "../../support/long-test.ts";
+import { long } from "../../support/marks.ts";
 import { repositoryDirectory } from "../../support/reference.ts";
 import { openBrowser, PROGRAM, SIZES, settled } from "./browser.ts";
-
-const SKIPPED = "skipped: there is no browser; apt-get install chromium-headless-shell";
 
 /** Declares tests that share a browser. */
 export function describeInBrowser(name: string, body: (browser: () => Browser) => void): void {
@@ -20,8 +18,7 @@ export function describeInBrowser(name: string, body: (browser: () => Browser) =
     afterAll(() => browser?.close());
     body(() => browser);
   };
-  if (PROGRAM === null) describe.skip(`${name} (${SKIPPED})`, tests);
-  else describeLong(name, tests);
+  long.needs({ chromium: PROGRAM !== null }).describe(name, tests);
 }
 
 /** Returns the serious accessibility violations that axe finds on a page. */

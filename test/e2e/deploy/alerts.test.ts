@@ -2,7 +2,7 @@
 // stretched by repeating the scrapes of a lasting state for a quarter of an hour. While a fault is held, the doctor has to
 // agree with the clients, too. CAIRN_CELLS selects the faults with a regular expression; "." is the whole catalog.
 
-import { describe, expect } from "bun:test";
+import { expect } from "bun:test";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -12,8 +12,7 @@ import { ClusterProcesses } from "../../support/cluster/cluster-processes.ts";
 import { CELLS, FAULTS, partsOf } from "../../support/faults/catalog.ts";
 import { observeCell, RULES, SCRAPE_SECONDS, scrape } from "../../support/faults/observed-cell.ts";
 import { WAIT_MS } from "../../support/limits.ts";
-import { concurrentLongTest } from "../../support/long-test.ts";
-import { lacks } from "../../support/requirements.ts";
+import { long, needs } from "../../support/marks.ts";
 import { runProgram } from "../../support/run-program.ts";
 import { find, render } from "../chart/render.ts";
 
@@ -97,31 +96,34 @@ async function awaitAlerts(cluster, expected) {
   });
 }
 
-describe.skipIf(lacks("promtool", "helm"))("the alert rules, on real scrapes", () => {
-  concurrentLongTest("are quiet for a single member", async () => {
+needs("promtool", "helm").describe("the alert rules, on real scrapes", () => {
+  long.test.concurrent("are quiet for a single member", async () => {
     await using cluster = await start(1);
     expect(await lastingAlerts(cluster)).toEqual([]);
   });
 
   for (const size of [3, 5]) {
-    concurrentLongTest(`are quiet for ${size} members, also during a rolling restart`, async () => {
-      await using cluster = await start(size);
-      const scrapes = [await scrape(cluster)];
-      for (const _ of cluster.members) {
-        const leader = await cluster.waitForLeader();
-        await leader.terminate();
-        scrapes.push(await scrape(cluster));
-        cluster.restart(leader);
-        await cluster.waitHealthy();
-        scrapes.push(await scrape(cluster));
-      }
-      // Each step of the restart takes a minute.
-      const restart = scrapes.flatMap((each) => Array(SCRAPES_PER_MINUTE).fill(each));
-      expect(await alertsOf([...restart, ...held([await scrape(cluster)])])).toEqual([]);
-    });
+    long.test.concurrent(
+      `are quiet for ${size} members, also during a rolling restart`,
+      async () => {
+        await using cluster = await start(size);
+        const scrapes = [await scrape(cluster)];
+        for (const _ of cluster.members) {
+          const leader = await cluster.waitForLeader();
+          await leader.terminate();
+          scrapes.push(await scrape(cluster));
+          cluster.restart(leader);
+          await cluster.waitHealthy();
+          scrapes.push(await scrape(cluster));
+        }
+        // Each step of the restart takes a minute.
+        const restart = scrapes.flatMap((each) => Array(SCRAPES_PER_MINUTE).fill(each));
+        expect(await alertsOf([...restart, ...held([await scrape(cluster)])])).toEqual([]);
+      },
+    );
   }
 
-  concurrentLongTest("page neither for a learner nor for a removed member", async () => {
+  long.test.concurrent("page neither for a learner nor for a removed member", async () => {
     await using cluster = await start(3, { flags: ["--strict-reconfig-check=false"] });
     expect(await lastingAlerts(cluster)).toEqual([]);
     const learner = await cluster.make();
@@ -136,19 +138,16 @@ describe.skipIf(lacks("promtool", "helm"))("the alert rules, on real scrapes", (
   });
 });
 
-describe.skipIf(lacks("promtool", "helm", "linux", "root", "ip"))(
-  "the alerts and the doctor",
-  () => {
-    const selection = new RegExp(process.env.CAIRN_CELLS ?? SELECTION);
-    for (const cell of CELLS.filter((each) => selection.test(each))) {
-      const [fault, role] = partsOf(cell);
-      if (FAULTS[fault].isAvailable?.() === false) continue;
-      concurrentLongTest(`agree with the clients about ${cell}`, async () => {
-        await judge(fault, role, await observeCell(cell));
-      });
-    }
-  },
-);
+needs("promtool", "helm", "linux", "root", "ip").describe("the alerts and the doctor", () => {
+  const selection = new RegExp(process.env.CAIRN_CELLS ?? SELECTION);
+  for (const cell of CELLS.filter((each) => selection.test(each))) {
+    const [fault, role] = partsOf(cell);
+    const { test } = long.needs({ [`the fault ${fault}`]: FAULTS[fault].isAvailable?.() ?? true });
+    test.concurrent(`agree with the clients about ${cell}`, async () => {
+      await judge(fault, role, await observeCell(cell));
+    });
+  }
+});
 
 async function judge(fault, role, { victims, before, scrapes, puts, reports }) {
   const alerts = await allAlertsOf([before, ...held(scrapes)]);

@@ -1,13 +1,13 @@
 // Installs cairn beside and over Debian's etcd with the real apt and dpkg, in a temporary overlay of this machine.
 // No service manager runs there, so the unit's commands are run by a shell. test/soak/engines uses systemd itself.
 
-import { describe, expect, test } from "bun:test";
+import { expect, test } from "bun:test";
 import guide from "../../../docs/guides/migrating-from-etcd.md" with { type: "text" };
-import { disposableMachine, INSTALLER, lacksMachine } from "./disposable-machine.ts";
+import { disposableMachine, INSTALLER, onMachine } from "./disposable-machine.ts";
 
 const INSTALL_ETCD = "dpkg --install etcd-*.deb; store /var/lib/etcd/default";
 
-describe.skipIf(lacksMachine)("on a machine with Debian's etcd", () => {
+onMachine.describe("on a machine with Debian's etcd", () => {
   const { onMachine } = disposableMachine("cairn");
 
   test("apt, dpkg and install.sh refuse, and leave etcd as it is", () => {

@@ -1,6 +1,6 @@
 // The files in deploy/ name flags, variables, ports and an image: all of them must exist in this version.
 
-import { afterAll, expect, test } from "bun:test";
+import { afterAll, expect } from "bun:test";
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -8,12 +8,13 @@ import { START_ENVIRONMENT } from "../../../src/base/start-environment.ts";
 import { parseArguments } from "../../../src/cli/member/parse-arguments.ts";
 import { makeConfig } from "../../../src/member/settings/config.ts";
 import { ConfigProblem } from "../../../src/member/settings/config-problem.ts";
-import { hasSchemas, schemaError, schemasHint } from "../../conformance/kubernetes/schemas.ts";
-import { concurrentLongTest } from "../../support/long-test.ts";
-import { complaints, describeWithProgram, testWithProgram } from "../../support/other-program.ts";
+import { hasSchemas, schemaError } from "../../conformance/kubernetes/schemas.ts";
+import { long } from "../../support/marks.ts";
+import { complaints } from "../../support/other-program.ts";
 import { freePort } from "../../support/reference-etcd.ts";
-import { lacks } from "../../support/requirements.ts";
 import { newDirectory, removeServerDirectories, start } from "../../support/server-process.ts";
+
+const { test } = long;
 
 const root = join(import.meta.dir, "..", "..", "..");
 const systemd = join(root, "deploy", "systemd");
@@ -117,7 +118,7 @@ test("the service monitor selects one service of the StatefulSet, at its port fo
   expect(command).toContain(`--listen-metrics-urls=http://0.0.0.0:${ports[0].port}`);
 });
 
-test.skipIf(lacks("docker-compose"))("Compose accepts its file, but not without a secret", () => {
+long.needs("docker-compose").test("Compose accepts its file, but not without a secret", () => {
   const command = [
     "docker-compose",
     "--file",
@@ -144,7 +145,7 @@ test("the on-demand unit has limits, and compacts before it exits", () => {
 afterAll(removeServerDirectories);
 
 for (const [file, { command }] of Object.entries(WITHOUT_DISK)) {
-  concurrentLongTest(`the member of ${file} goes on where the last one was killed`, async () => {
+  test.concurrent(`the member of ${file} goes on where the last one was killed`, async () => {
     const archive = `file://${newDirectory()}`;
     for (const status of [404, 200]) {
       const url = `127.0.0.1:${await freePort()}`;
@@ -176,7 +177,7 @@ test("image and unit give a member the environment that it would give itself", (
   }
 });
 
-testWithProgram("shellcheck", "shellcheck", "shellcheck finds nothing in the scripts", () => {
+long.needs("shellcheck").test("shellcheck finds nothing in the scripts", () => {
   const engines = [...new Bun.Glob("test/soak/engines/**/*.sh").scanSync(root)];
   const scripts = [
     ...new Bun.Glob("build/release/**/*.sh").scanSync(root),
@@ -193,7 +194,7 @@ testWithProgram("shellcheck", "shellcheck", "shellcheck finds nothing in the scr
   expect(complaints(["shellcheck", ...scripts], root)).toBe("");
 });
 
-describeWithProgram("actionlint", "conda-forge", "the forge workflows", () => {
+long.needs("actionlint").describe("the forge workflows", () => {
   test("pass actionlint", () => {
     const workflows = [
       ...new Bun.Glob("*.yml").scanSync({
@@ -206,7 +207,7 @@ describeWithProgram("actionlint", "conda-forge", "the forge workflows", () => {
   });
 });
 
-testWithProgram("systemd-analyze", "systemd", "systemd knows every line of the units", () => {
+long.needs("systemd-analyze").test("systemd knows every line of the units", () => {
   const work = mkdtempSync(join(tmpdir(), "cairn-unit-"));
   try {
     const names = ["etcd.service", "etcd-on-demand.service", "etcd-on-demand.socket"];
@@ -222,15 +223,15 @@ testWithProgram("systemd-analyze", "systemd", "systemd knows every line of the u
   }
 });
 
-testWithProgram("logrotate", "logrotate", "logrotate takes its file", () => {
+long.needs("logrotate").test("logrotate takes its file", () => {
   const checked = ["logrotate", "--debug", "--state", "/dev/null", join(systemd, "etcd.logrotate")];
   const said = complaints(checked, root);
   expect(said).toContain("rotating pattern: /var/log/etcd/*.log");
   expect(said).not.toContain("error:");
 });
 
-test.skipIf(!hasSchemas).each(MANIFESTS)(
-  `%s fits the schemas of Kubernetes${schemasHint}`,
+long.needs({ "the schemas of Kubernetes": hasSchemas }).test.each(MANIFESTS)(
+  "%s fits the schemas of Kubernetes",
   async (file) => {
     for (const manifest of manifestsOf(file)) expect(await schemaError(manifest)).toBe("");
   },

@@ -7,14 +7,14 @@ import { join } from "node:path";
 import { writeSystemPackages } from "../../../build/release/system-packages.ts";
 import { buildIfOutdated, cairnBinary } from "../../support/cairn-command.ts";
 import { WAIT_MS } from "../../support/limits.ts";
-import { hasLongTests } from "../../support/long-test.ts";
+import { long } from "../../support/marks.ts";
 import { repositoryDirectory } from "../../support/reference.ts";
-import { lacks } from "../../support/requirements.ts";
 
 const downloads = join(repositoryDirectory, ".reference", "checkers");
 const packages = existsSync(downloads) ? [...new Bun.Glob("etcd-*.deb").scanSync(downloads)] : [];
-export const lacksMachine =
-  !hasLongTests || packages.length < 2 || lacks("linux", "root", "apt-get");
+export const onMachine = long.needs("linux", "root", "apt-get", {
+  "Debian's etcd packages": packages.length >= 2,
+});
 
 const ENTER = `set -e
 mount -t tmpfs none layer

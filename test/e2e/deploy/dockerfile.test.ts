@@ -1,14 +1,13 @@
 // Builds the Dockerfile with buildah, and runs the image. Local images with this machine's programs stand in for its bases.
 
-import { expect, test } from "bun:test";
+import { expect } from "bun:test";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { buildIfOutdated } from "../../support/cairn-command.ts";
 import { TEST_MS } from "../../support/limits.ts";
-import { hasLongTests } from "../../support/long-test.ts";
+import { long } from "../../support/marks.ts";
 import { repositoryDirectory } from "../../support/reference.ts";
-import { lacks } from "../../support/requirements.ts";
 
 const SCRIPT = String.raw`set -eu
 ip link set lo up
@@ -34,9 +33,9 @@ until grep -q 'ready to serve client requests' log; do kill -0 $! || { cat log; 
 buildah run "$container" etcdctl --command-timeout 2m put greeting hello
 buildah run "$container" cairn ctl --command-timeout 2m get greeting`;
 
-test.skipIf(!hasLongTests || lacks("linux", "root", "buildah", "ip"))(
-  "the image of the Dockerfile serves",
-  async () => {
+long
+  .needs("linux", "root", "buildah", "ip")
+  .test("the image of the Dockerfile serves", async () => {
     buildIfOutdated();
     const work = mkdtempSync(join(tmpdir(), "cairn-dockerfile-"));
     try {
@@ -52,5 +51,4 @@ test.skipIf(!hasLongTests || lacks("linux", "root", "buildah", "ip"))(
     } finally {
       rmSync(work, { recursive: true, force: true });
     }
-  },
-);
+  });

@@ -1,6 +1,6 @@
 // deploy/systemd/install.sh writes what a member understands, and keeps what is there. test/soak/engines runs it under systemd.
 
-import { afterAll, test as anyTest, expect } from "bun:test";
+import { afterAll, expect } from "bun:test";
 import {
   chmodSync,
   cpSync,
@@ -19,13 +19,10 @@ import { readEnvironment } from "../../../src/cli/member/read-environment.ts";
 import { makeConfig } from "../../../src/member/settings/config.ts";
 import { ConfigProblem } from "../../../src/member/settings/config-problem.ts";
 import { noGivenFlags } from "../../../src/member/settings/given-flags.ts";
-import { hasLongTests } from "../../support/long-test.ts";
+import { long } from "../../support/marks.ts";
 import { repositoryDirectory } from "../../support/reference.ts";
-import { lacks } from "../../support/requirements.ts";
 
-const isSkipped = lacks("linux");
-const test = anyTest.skipIf(isSkipped);
-const longTest = anyTest.skipIf(isSkipped || !hasLongTests);
+const { test } = long.needs("linux");
 
 const work = mkdtempSync(join(tmpdir(), "cairn-install-"));
 afterAll(() => rmSync(work, { recursive: true, force: true }));
@@ -223,7 +220,7 @@ test("--move-old-data leaves the data alone if the lines are for another machine
   expect(existsSync(data)).toBe(true);
 });
 
-longTest("a new machine can start from a copy of another member's settings", () => {
+test("a new machine can start from a copy of another member's settings", () => {
   const machine = emptyMachine();
   const other = emptyMachine();
   other.install(["m4=10.0.0.1", "--name", "m4"]);
@@ -246,19 +243,16 @@ test.each([
   expect(command).toEndWith(" etcdctl endpoint health");
 });
 
-longTest(
-  "a second run keeps configuration and certificates, and needs neither list nor certificates",
-  () => {
-    const machine = emptyMachine();
-    machine.install(OWN);
-    const conf = machine.read("etcd.conf");
-    writeFileSync(join(machine.root, "etc", "etcd", "ssl", "peer.crt"), "renewed");
-    expect(machine.install(OWN).code).toBe(0);
-    expect(machine.install(["--certs", "nowhere"]).code).toBe(0);
-    expect(machine.read("ssl", "peer.crt")).toBe("renewed");
-    expect(machine.read("etcd.conf")).toBe(conf);
-  },
-);
+test("a second run keeps configuration and certificates, and needs neither list nor certificates", () => {
+  const machine = emptyMachine();
+  machine.install(OWN);
+  const conf = machine.read("etcd.conf");
+  writeFileSync(join(machine.root, "etc", "etcd", "ssl", "peer.crt"), "renewed");
+  expect(machine.install(OWN).code).toBe(0);
+  expect(machine.install(["--certs", "nowhere"]).code).toBe(0);
+  expect(machine.read("ssl", "peer.crt")).toBe("renewed");
+  expect(machine.read("etcd.conf")).toBe(conf);
+});
 
 test("the key of the authority is noticed where certificates are taken from", () => {
   writeFileSync(join(certificates, "ca.key"), "secret");

@@ -6,8 +6,7 @@ import { join } from "node:path";
 import { onFreePorts } from "../../../src/client/embed/free-ports.ts";
 import { type Cluster, startCluster } from "../../../src/client/embed/testing/index.ts";
 import { connect } from "../../../src/client/public/index.ts";
-import { describeLong } from "../../support/long-test.ts";
-import { describeWithProgram } from "../../support/other-program.ts";
+import { long, needs } from "../../support/marks.ts";
 import { repositoryDirectory } from "../../support/reference.ts";
 import { until } from "../../support/until.ts";
 
@@ -108,8 +107,8 @@ async function statusesOf(url: string, init: RequestInit = {}): Promise<number[]
   return [...statuses].sort();
 }
 
-describeLong("a cluster behind one URL", () =>
-  describeWithProgram("nginx", "Debian's package nginx", "with nginx", () => {
+long.describe("a cluster behind one URL", () =>
+  needs("nginx").describe("with nginx", () => {
     beforeAll(async () => {
       directory = mkdtempSync(join(tmpdir(), "cairn-nginx-"));
       cluster = await startCluster({ flags: { "election-timeout": 5000 } });

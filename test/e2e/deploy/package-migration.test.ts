@@ -1,16 +1,16 @@
 // Migrates a real etcd to the system packages, for each place of its settings and of its data.
 
-import { beforeAll, describe, expect, test } from "bun:test";
+import { beforeAll, expect, test } from "bun:test";
 import { execFileSync } from "node:child_process";
 import { cpSync, existsSync, realpathSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { referenceDirectory, referenceProgram } from "../../support/reference.ts";
-import { lacks } from "../../support/requirements.ts";
-import { disposableMachine, INSTALLER, lacksMachine } from "./disposable-machine.ts";
+import { disposableMachine, INSTALLER, onMachine } from "./disposable-machine.ts";
 
 const referencePackages = join(referenceDirectory() ?? "/nowhere/bin", "..", "debs");
-const isSkipped =
-  lacksMachine || !existsSync(referencePackages) || lacks("rpmbuild", "openssl", "curl");
+const { describe } = onMachine.needs("rpmbuild", "openssl", "curl", {
+  "the packages of the reference": existsSync(referencePackages),
+});
 
 const PLACES = ["defaults-file", "drop-in", "own-unit", "yaml"];
 const DATA = ["default", "/var/lib/etcd", "volume", "separate-log", "stale-copy"];
@@ -47,7 +47,7 @@ const INSTALLER_REFUSES = `fails ${INSTALLER} 2>/tmp/error
   grep 'of a former etcd, so nothing was changed' /tmp/error
   fails ls /usr/local/bin/cairn`;
 
-describe.skipIf(isSkipped)("a migration from the distribution's etcd", () => {
+describe("a migration from the distribution's etcd", () => {
   const { files, onMachine } = disposableMachine('#!/bin/sh\nexec /cairn-test/cairn server "$@"\n');
   beforeAll(() => {
     const cwd = files();

@@ -1,6 +1,6 @@
 // deploy/systemd/recover.sh with three real members, and stand-ins for ssh and systemd. test/soak/engines runs it under systemd.
 
-import { afterAll, beforeAll, describe, expect, test } from "bun:test";
+import { afterAll, beforeAll, expect, test } from "bun:test";
 import {
   cpSync,
   existsSync,
@@ -17,12 +17,12 @@ import { join } from "node:path";
 import { cairnCommand } from "../../support/cairn-command.ts";
 import { freePort } from "../../support/cluster/ports.ts";
 import { TEST_MS, WAIT_MS } from "../../support/limits.ts";
-import { hasLongTests } from "../../support/long-test.ts";
+import { long, needs } from "../../support/marks.ts";
 import { NO_METADATA_SERVICES } from "../../support/no-metadata-services.ts";
 import { repositoryDirectory } from "../../support/reference.ts";
-import { lacks } from "../../support/requirements.ts";
+import { missingOf } from "../../support/requirements.ts";
 
-const isSkipped = lacks("linux", "curl", "flock");
+const TOOLS = ["linux", "curl", "flock"];
 const HOSTS = ["m1", "m2", "m3"];
 const work = mkdtempSync(join(tmpdir(), "cairn-recover-"));
 const archive = `file://${work}/archive`;
@@ -112,14 +112,14 @@ beforeAll(async () => {
 });
 
 afterAll(async () => {
-  for (const host of isSkipped ? [] : HOSTS) {
+  for (const host of missingOf(TOOLS).length > 0 ? [] : HOSTS) {
     rmSync(join(work, host, "cannot-stop"), { force: true });
     await stop(host);
   }
   rmSync(work, { recursive: true, force: true });
 }, WAIT_MS);
 
-test.skipIf(isSkipped).each([
+needs(...TOOLS).test.each([
   [["restore"], "requires the addresses of all members"],
   [["restore", "m1", "m9"], "cannot use m9"],
   [["restore", "m1", "m1"], "second machine whose member is named m1"],
@@ -139,7 +139,7 @@ test.skipIf(isSkipped).each([
   expect(existsSync(join(work, "m1", "data"))).toBe(false);
 });
 
-describe.skipIf(isSkipped || !hasLongTests)("a cluster of three members", () => {
+long.needs(...TOOLS).describe("a cluster of three members", () => {
   const step = (name: string, body: () => Promise<void>) => test(name, body, TEST_MS);
 
   beforeAll(async () => {

@@ -3,8 +3,7 @@ import { afterAll, expect, test } from "bun:test";
 import { join } from "node:path";
 import { cairnCommand } from "../../support/cairn-command.ts";
 import { WAIT_MS } from "../../support/limits.ts";
-import { describeLong } from "../../support/long-test.ts";
-import { describeWithProgram } from "../../support/other-program.ts";
+import { long, needs } from "../../support/marks.ts";
 import { runProgram } from "../../support/run-program.ts";
 import {
   memberFlags,
@@ -52,8 +51,8 @@ async function startMember(environment, ...more) {
   return { member, ctl: [endpoints, `--command-timeout=${WAIT_MS}ms`] };
 }
 
-describeLong("bucket policies", () =>
-  describeWithProgram("minio", "conda-forge's minio-server", "on MinIO", () => {
+long.describe("bucket policies", () =>
+  needs("minio").describe("on MinIO", () => {
     test("members archive with the first, and the second restores but cannot write", async () => {
       const server = await startS3("minio");
       try {

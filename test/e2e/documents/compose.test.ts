@@ -1,9 +1,9 @@
 // The members of compose.yaml form a cluster. Addresses of one machine stand in for the containers.
-import { describe, expect } from "bun:test";
+import { expect } from "bun:test";
 import compose from "../../../deploy/container/compose.yaml";
 import { CAIRN_VERSION } from "../../../src/base/version.ts";
-import { longTest } from "../../support/long-test.ts";
-import { missingForTerminals, UserTerminal } from "./user-terminal.ts";
+import { long, needs } from "../../support/marks.ts";
+import { terminalRequirements, UserTerminal } from "./user-terminal.ts";
 
 function commandOf([name, { environment, command }]) {
   const variables = Object.entries(environment).map(([key, value]) => `${key}=${value}`);
@@ -13,8 +13,8 @@ function commandOf([name, { environment, command }]) {
     .replace("/var/lib/etcd/", `/var/lib/${name}/`);
 }
 
-describe.skipIf(missingForTerminals() !== "")("compose.yaml", () => {
-  longTest("starts three voters of this release", async () => {
+needs(...terminalRequirements()).describe("compose.yaml", () => {
+  long.test("starts three voters of this release", async () => {
     const services = Object.entries(compose.services);
     for (const [, { image }] of services) expect(image).toBe(`cairn:v${CAIRN_VERSION}`);
     const terminal = new UserTerminal();

@@ -2,12 +2,11 @@
 // A page that follows another one starts in the state that the other one leaves.
 
 import { expect, test } from "bun:test";
-import { hasLongTests } from "../../support/long-test.ts";
-import { referenceDirectory } from "../../support/reference.ts";
+import { long, needs } from "../../support/marks.ts";
 import { allCommandBlocks } from "./command-blocks.ts";
 import { comparableOutput } from "./comparable-output.ts";
 import { PAGES, stepOf } from "./steps.ts";
-import { missingForTerminals, UserTerminal } from "./user-terminal.ts";
+import { terminalRequirements, UserTerminal } from "./user-terminal.ts";
 
 /** The other pages are long tests. */
 const QUICK_PAGE = "docs/guides/http.md";
@@ -15,7 +14,7 @@ const QUICK_PAGE = "docs/guides/http.md";
 const blocks = allCommandBlocks();
 const blocksHere = blocks.filter((block) => stepOf(block).elsewhere === undefined);
 const pages = [...new Set(blocksHere.map(({ page }) => page))];
-const missing = missingForTerminals();
+const requirements = terminalRequirements();
 
 test("a comment never stands behind a command, nor above one: zsh takes its words for arguments", () => {
   const wrong = blocks.filter(({ text }) => /(^|\s)#\s/m.test(text));
@@ -65,10 +64,9 @@ const lastPages = pages.filter((page) => !pages.some((next) => PAGES[next]?.foll
 for (const last of lastPages) {
   const order = readingOrder(last);
   const needsReference = order.some((page) => PAGES[page]?.needsReference);
-  const why =
-    needsReference && referenceDirectory() === null ? "the reference etcd is not here" : missing;
-  const name = `the commands of ${order.join(", then ")} work${why && ` (skipped: ${why})`}`;
-  test.concurrent.skipIf(why !== "" || !(hasLongTests || last === QUICK_PAGE))(name, async () => {
+  const needed = needsReference ? [...requirements, "etcd"] : requirements;
+  const { test } = last === QUICK_PAGE ? needs(...needed) : long.needs(...needed);
+  test.concurrent(`the commands of ${order.join(", then ")} work`, async () => {
     const terminal = new UserTerminal();
     try {
       for (const page of order) {

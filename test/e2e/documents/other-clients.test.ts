@@ -1,11 +1,10 @@
 // The Python programs and Patroni's settings in the manual work against the member with mutual TLS that it starts.
-import { afterAll, beforeAll, describe, expect, test } from "bun:test";
+import { afterAll, beforeAll, expect, test } from "bun:test";
 import { join } from "node:path";
-import { describeLong } from "../../support/long-test.ts";
-import { describeWithProgram } from "../../support/other-program.ts";
+import { long, needs } from "../../support/marks.ts";
 import { blocksIn } from "./command-blocks.ts";
 import { MEMBER_OF_THE_GUIDE } from "./steps.ts";
-import { missingForTerminals, UserTerminal } from "./user-terminal.ts";
+import { terminalRequirements, UserTerminal } from "./user-terminal.ts";
 
 const PAGE = "docs/guides/other-clients.md";
 const [gateway, http] = blocksIn("python", PAGE);
@@ -41,8 +40,8 @@ etcdctl del greeting; etcdctl user add root --no-password; etcdctl user grant-ro
 }
 
 // Debian's Python packages are installed together with Patroni.
-describeLong("other clients", () =>
-  describe.skipIf(missingForTerminals() !== "")("with mutual TLS", () =>
-    describeWithProgram("patroni", "Debian's package patroni", "from Python", testClients),
+long.describe("other clients", () =>
+  needs(...terminalRequirements()).describe("with mutual TLS", () =>
+    needs("patroni").describe("from Python", testClients),
   ),
 );

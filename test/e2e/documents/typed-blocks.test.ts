@@ -12,7 +12,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { writeDeclarations } from "../../../build/client/declarations.ts";
 import { LIBRARIES } from "../../../build/client/main.ts";
-import { longTest } from "../../support/long-test.ts";
+import { long } from "../../support/marks.ts";
 import { repositoryDirectory as root } from "../../support/reference.ts";
 import { checkTypes } from "../packages/commands.ts";
 
@@ -41,7 +41,7 @@ function programsOf(page) {
   ]);
 }
 
-longTest("the manual's programs pass tsc --strict", async () => {
+long.test("the manual's programs pass tsc --strict", async () => {
   const project = mkdtempSync(join(tmpdir(), "cairn-blocks-"));
   try {
     const installed = join(project, "node_modules", "cairn-kv");

@@ -47,12 +47,12 @@ function enterCommand(): string[] {
   return ["unshare", ...(isRoot ? [] : ["--user", "--map-root-user"]), ...NAMESPACES];
 }
 
-/** Why there can be no such machine here; "" when there can. */
-export function missingForTerminals(): string {
-  if (process.platform !== "linux") return "needs Linux";
-  if (Bun.which("ip") === null) return "ip is not here; apt-get install iproute2";
-  const tried = Bun.spawnSync([...enterCommand(), "true"]);
-  return tried.exitCode === 0 ? "" : "this user may not make namespaces";
+/** Returns the requirements of a test that uses a terminal. */
+export function terminalRequirements() {
+  const [program, ...args] = enterCommand();
+  const namespaces =
+    Bun.which(program) !== null && Bun.spawnSync([program, ...args, "true"]).success;
+  return ["a Linux kernel", "ip", { namespaces }];
 }
 
 /** A folder that looks like a clone after its build, and like an unpacked release. */

@@ -10,7 +10,7 @@ import { cairnCommand } from "../../support/cairn-command.ts";
 import { ClusterProcesses } from "../../support/cluster/cluster-processes.ts";
 import { freePort } from "../../support/cluster/ports.ts";
 import { envelope } from "../../support/grpc-fixture.ts";
-import { concurrentLongTest } from "../../support/long-test.ts";
+import { long } from "../../support/marks.ts";
 
 const KEY_COUNT = 16;
 const VALUE_BYTES = 1_000_000;
@@ -83,7 +83,7 @@ function countBytes(body) {
   return new Promise((resolve) => body.on("close", () => resolve(bytes)));
 }
 
-concurrentLongTest("calls that end by themselves outlast the time that watches get", async () => {
+long.test.concurrent("calls that end by themselves outlast the time that watches get", async () => {
   await using stack = new AsyncDisposableStack();
   const { member, urls } = await start(stack, FINITE.length + 1);
   const bodies = await Promise.all(FINITE.map((call, at) => open(stack, urls[at], call)));
@@ -95,14 +95,14 @@ concurrentLongTest("calls that end by themselves outlast the time that watches g
   expect(await stopped).toBe(true);
 });
 
-concurrentLongTest("watches do not delay a stop, even if their events are not read", async () => {
+long.test.concurrent("watches do not delay a stop, even if their events are not read", async () => {
   await using stack = new AsyncDisposableStack();
   const { member, urls } = await start(stack, 1);
   for (const call of ENDLESS) await open(stack, urls[0], call);
   expect(await member.terminate(PROMPT_STOP_MS)).toBe(true);
 });
 
-concurrentLongTest("a list that is never read does not outlast the grace period", async () => {
+long.test.concurrent("a list that is never read does not outlast the grace period", async () => {
   await using stack = new AsyncDisposableStack();
   const { member, urls } = await start(stack, 1, "5s");
   await open(stack, urls[0], FINITE[1]);

@@ -5,7 +5,7 @@ import { mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { checkSettings } from "../../../src/cli/config/check-settings.ts";
-import { longTest } from "../../support/long-test.ts";
+import { long } from "../../support/marks.ts";
 import { freePort, memberFlags, startMember } from "../../support/reference-etcd.ts";
 
 const root = mkdtempSync(join(tmpdir(), "cairn-config-check-"));
@@ -40,7 +40,7 @@ const CASES = [
 ];
 
 for (const [given, error] of CASES) {
-  longTest(`the check and the start agree on ${given}`, async () => {
+  long.test(`the check and the start agree on ${given}`, async () => {
     const directory = mkdtempSync(join(root, "member-"));
     const ports = { client: await freePort(), peer: await freePort() };
     const names = {

@@ -19,17 +19,13 @@ import { method } from "../../conformance/differential/grpc-client.ts";
 import { cairnCommand } from "../../support/cairn-command.ts";
 import { ClusterProcesses } from "../../support/cluster/cluster-processes.ts";
 import { followerFlags, newFollower, startEtcd } from "../../support/follow-process.ts";
-import {
-  concurrentLongTest,
-  describeLongWithReference,
-  longTest,
-} from "../../support/long-test.ts";
+import { long } from "../../support/marks.ts";
 import { Operator, start } from "./doctor-operator.ts";
 
 const put = (cluster, key, bytes) =>
   cluster.members[0].client.unary(method("KV", "Put"), { key, value: "v".repeat(bytes) });
 
-concurrentLongTest("differences in settings", async () => {
+long.test.concurrent("differences in settings", async () => {
   const odd = ["--quota-backend-bytes=4000000", "--bcrypt-cost=11"];
   await using cluster = await start(3, ({ name }) =>
     name === "m3" ? odd : ["--compact-when-full", "--quota-backend-bytes=-1"],
@@ -47,7 +43,7 @@ concurrentLongTest("differences in settings", async () => {
   expect(notes).toMatchObject([{ what: expect.stringContaining("--bcrypt-cost") }]);
 });
 
-concurrentLongTest("space, history, alarms and quotas", async () => {
+long.test.concurrent("space, history, alarms and quotas", async () => {
   await using cluster = await start(1, () => ["--quota-backend-bytes=2000000"]);
   const operator = new Operator(cluster);
   const fill = async (keyOf) => {
@@ -68,7 +64,7 @@ concurrentLongTest("space, history, alarms and quotas", async () => {
   expect((await operator.report()).findings.map(({ check }) => check)).not.toContain("alarms");
 });
 
-concurrentLongTest("a history that nothing compacts", async () => {
+long.test.concurrent("a history that nothing compacts", async () => {
   await using cluster = await start(1, () => ["--quota-backend-bytes=2000000"]);
   const operator = new Operator(cluster);
   for (let count = 0; count < 24; count++) await put(cluster, "one", 50_000);
@@ -79,7 +75,7 @@ concurrentLongTest("a history that nothing compacts", async () => {
   expect(notes).toMatchObject([{ what: expect.stringContaining("was full within the last hour") }]);
 });
 
-concurrentLongTest("leases that fill the store", async () => {
+long.test.concurrent("leases that fill the store", async () => {
   await using cluster = await start(1, () => ["--quota-backend-bytes=100000"]);
   const operator = new Operator(cluster);
   const { client } = cluster.members[0];
@@ -97,7 +93,7 @@ concurrentLongTest("leases that fill the store", async () => {
   await operator.gone(/% of its/);
 });
 
-concurrentLongTest("members that are missing, learning, moved or lost", async () => {
+long.test.concurrent("members that are missing, learning, moved or lost", async () => {
   await using cluster = await start(1);
   const operator = new Operator(cluster);
   const [first] = cluster.members;
@@ -139,7 +135,7 @@ concurrentLongTest("members that are missing, learning, moved or lost", async ()
   await operator.fix(/has lost quorum/, "cairn util recover-quorum", { DIR: first.dataDirectory });
 });
 
-concurrentLongTest("the size of a self-managed cluster", async () => {
+long.test.concurrent("the size of a self-managed cluster", async () => {
   await using cluster = await start(1, () => ["--self-managed"]);
   const operator = new Operator(cluster);
   await cluster.wait(
@@ -149,7 +145,7 @@ concurrentLongTest("the size of a self-managed cluster", async () => {
   await operator.fix(/The cluster is waiting/, "cairn ctl cluster resize", { N: 1 });
 });
 
-concurrentLongTest("the files of a stopped member, and a disk that was lost", async () => {
+long.test.concurrent("the files of a stopped member, and a disk that was lost", async () => {
   const walOf = ({ dataDirectory }) => `--wal-dir=${dataDirectory}.wal`;
   await using cluster = await start(3, (member) => [walOf(member)]);
   const [, second, third] = cluster.members;
@@ -176,7 +172,7 @@ concurrentLongTest("the files of a stopped member, and a disk that was lost", as
   expect(stray.severity).toBe("fault");
 });
 
-concurrentLongTest("the keys of the archive", async () => {
+long.test.concurrent("the keys of the archive", async () => {
   const newKey = () => `${randomBytes(32).toString("base64")}\n`;
   const shared = newKey();
   const keyFile = ({ place }) => join(place.directory, "keys");
@@ -202,7 +198,7 @@ concurrentLongTest("the keys of the archive", async () => {
   await operator.gone(/archive/);
 });
 
-concurrentLongTest(
+long.test.concurrent(
   "a timeline that is not current, and a cluster that awaits its restore",
   async () => {
     const archiveOf = ({ directory }) => `file://${directory}/archive`;
@@ -252,7 +248,7 @@ concurrentLongTest(
   },
 );
 
-concurrentLongTest("certificates and access", async () => {
+long.test.concurrent("certificates and access", async () => {
   await using cluster = new ClusterProcesses({ command: cairnCommand("server"), size: 1 });
   const member = await cluster.make();
   const operator = new Operator(cluster);
@@ -307,7 +303,7 @@ concurrentLongTest("certificates and access", async () => {
   expect((await operator.report()).findings).toEqual([]);
 });
 
-concurrentLongTest("an empty root password", async () => {
+long.test.concurrent("an empty root password", async () => {
   await using cluster = await start(1, () => ["--bcrypt-cost=4"]);
   const operator = new Operator(cluster);
   await operator.do("cairn ctl user add root:; cairn ctl auth enable");
@@ -318,8 +314,8 @@ concurrentLongTest("an empty root password", async () => {
   await operator.gone(/empty password|Authentication failed/);
 });
 
-describeLongWithReference("beside etcd", () => {
-  longTest("a follower of etcd", async () => {
+long.needs("etcd").describe("beside etcd", () => {
+  long.test("a follower of etcd", async () => {
     await using cluster = await startEtcd(1, ["--strict-reconfig-check=false"]);
     const follower = await newFollower(cluster, []);
     try {

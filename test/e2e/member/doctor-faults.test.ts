@@ -2,18 +2,15 @@
 // must name the cause and its members, no other finding may blame anything else, and the printed command must help.
 // The small disks are tmpfs mounts, which need root, and strace delays the syncs.
 
-import { expect, test } from "bun:test";
+import { expect } from "bun:test";
 import { execFileSync, spawnSync } from "node:child_process";
 import { mkdirSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { PRINTED_COMMAND } from "../../../src/base/printed-commands.ts";
 import { method } from "../../conformance/differential/grpc-client.ts";
 import { hold } from "../../support/faults/catalog.ts";
-import { canAlterSyncs } from "../../support/faults/syncs.ts";
 import { WAIT_MS } from "../../support/limits.ts";
-import { hasLongTests } from "../../support/long-test.ts";
+import { long } from "../../support/marks.ts";
 import { Operator, start } from "./doctor-operator.ts";
-
-const canInject = hasLongTests && canAlterSyncs();
 
 /** A cluster, and the means to harm it. `heal` undoes every harm. */
 class Scene {
@@ -561,7 +558,7 @@ async function checkDiagnosis(scene, { cause, also = cause, seenBy = {}, remedy 
 }
 
 for (const [name, fault] of Object.entries(FAULTS)) {
-  test.concurrent.skipIf(!canInject)(name, async () => {
+  long.needs("root", "strace").test.concurrent(name, async () => {
     await using scene = new Scene();
     await scene.start(fault);
     await fault.inject(scene);
@@ -581,7 +578,7 @@ for (const [name, fault] of Object.entries(FAULTS)) {
 }
 
 for (const [name, healthy] of Object.entries(HEALTHY)) {
-  test.concurrent.skipIf(!hasLongTests)(`no finding: ${name}`, async () => {
+  long.test.concurrent(`no finding: ${name}`, async () => {
     await using scene = new Scene();
     await scene.start(healthy);
     await healthy.prepare(scene);

@@ -6,7 +6,7 @@ import { cairnCommand } from "../../support/cairn-command.ts";
 import { ClusterProcesses } from "../../support/cluster/cluster-processes.ts";
 import { freePort } from "../../support/cluster/ports.ts";
 import { WAIT_MS } from "../../support/limits.ts";
-import { longTest } from "../../support/long-test.ts";
+import { long } from "../../support/marks.ts";
 import { runProgram } from "../../support/run-program.ts";
 import { until } from "../../support/until.ts";
 
@@ -31,7 +31,7 @@ async function remedyFor(text: string): Promise<string> {
   return finding.remedy;
 }
 
-longTest(
+long.test(
   "the doctor finds another program, a wrong join secret and a changed peer URL",
   async () => {
     cluster = await ClusterProcesses.start({ command: cairnCommand("server"), size: 3 });

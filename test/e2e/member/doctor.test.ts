@@ -7,7 +7,7 @@ import { method } from "../../conformance/differential/grpc-client.ts";
 import { cairnCommand } from "../../support/cairn-command.ts";
 import { ClusterProcesses } from "../../support/cluster/cluster-processes.ts";
 import { TEST_MS, WAIT_MS } from "../../support/limits.ts";
-import { concurrentLongTest } from "../../support/long-test.ts";
+import { long } from "../../support/marks.ts";
 import { serverCommand } from "../../support/reference-etcd.ts";
 import { type Ended, runProgram } from "../../support/run-program.ts";
 import { until } from "../../support/until.ts";
@@ -37,7 +37,7 @@ async function doctor(...args: string[]): Promise<{ code: number | null; finding
   return { code, findings: JSON.parse(stdout).findings };
 }
 
-concurrentLongTest(
+long.test.concurrent(
   "the doctor finds what was planted, and names what mends it",
   async () => {
     const flags = ["--unsafe-no-fsync", "--quota-backend-bytes=4000000"];
@@ -110,7 +110,7 @@ concurrentLongTest(
   TEST_MS,
 );
 
-concurrentLongTest(
+long.test.concurrent(
   "the doctor and the console report members that lack the archive",
   async () => {
     const command = serverCommand("cairn");

@@ -1,22 +1,22 @@
 /** An embedded store on a real ext4 that another program fills. Mounting it needs root. */
-import { expect, onTestFinished, test } from "bun:test";
+import { expect, onTestFinished } from "bun:test";
 import { existsSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { startMember } from "../../../src/client/embed/index.ts";
 import { open } from "../../../src/client/embed/main.ts";
 import { mountSmallDisk } from "../../support/cluster/small-disk.ts";
-import { hasLongTests } from "../../support/long-test.ts";
+import { long } from "../../support/marks.ts";
 import { until } from "../../support/until.ts";
 
-const canMount = process.getuid?.() === 0 && existsSync("/dev/loop-control");
+const hasLoopDevices = existsSync("/dev/loop-control");
 const messageOf = (call) =>
   call.then(
     () => "",
     ({ message }) => message,
   );
 
-test.skipIf(!hasLongTests || !canMount)(
+long.needs("root", { "a loop device": hasLoopDevices }).test(
   "a store on a full disk fails with the cause, and resumes by itself",
   async () => {
     const root = mkdtempSync(join(tmpdir(), "cairn-full-"));

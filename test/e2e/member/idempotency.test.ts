@@ -1,6 +1,6 @@
 // Idempotency keys through every interface of a real member, and what other programs make of its records.
 
-import { afterAll, describe, expect } from "bun:test";
+import { afterAll, expect } from "bun:test";
 import { mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -9,15 +9,15 @@ import { connect } from "../../../src/client/public/index.ts";
 import { method } from "../../conformance/differential/grpc-client.ts";
 import { cairnCommand } from "../../support/cairn-command.ts";
 import { WAIT_MS } from "../../support/limits.ts";
-import { longTest } from "../../support/long-test.ts";
-import { describeWithReference, referenceProgram } from "../../support/reference.ts";
+import { long, needs } from "../../support/marks.ts";
+import { referenceProgram } from "../../support/reference.ts";
 import {
   type Member,
   type MemberOptions,
   memberFlags,
   startMember,
 } from "../../support/reference-etcd.ts";
-import { hasRelease, releasedProgram } from "../../support/released-program.ts";
+import { releasedProgram } from "../../support/released-program.ts";
 import { runProgram } from "../../support/run-program.ts";
 import { FlakyProxy } from "../client/flaky-proxy.ts";
 
@@ -71,7 +71,7 @@ function putGrpc({ endpoint }: Member, key: string) {
 
 const ONE = { "Idempotency-Key": "one" };
 
-longTest("gRPC and the gateway share the keys, which survive a crash", async () => {
+long.test("gRPC and the gateway share the keys, which survive a crash", async () => {
   const first = await start();
   expect(await putGrpc(first, "one")).toEqual([2, "one"]);
   expect(await putJson(first)).toEqual([3, null]);
@@ -95,7 +95,7 @@ longTest("gRPC and the gateway share the keys, which survive a crash", async () 
   expect(preflight.headers.get("access-control-allow-headers")).toContain("idempotency-key");
 });
 
-longTest("the client retries a write whose response is lost, over gRPC on request", async () => {
+long.test("the client retries a write whose response is lost, over gRPC on request", async () => {
   const member = await start();
   const proxy = await FlakyProxy.start(member.url);
   try {
@@ -116,8 +116,8 @@ longTest("the client retries a write whose response is lost, over gRPC on reques
   }
 });
 
-describeWithReference("records of idempotency keys and etcd", () => {
-  longTest("a snapshot keeps them and etcd reads it, and an export drops them", async () => {
+needs("etcd").describe("records of idempotency keys and etcd", () => {
+  long.test("a snapshot keeps them and etcd reads it, and an export drops them", async () => {
     const member = await start();
     await putJson(member, ONE);
     const snapshot = join(root, "snapshot.db");
@@ -145,13 +145,13 @@ describeWithReference("records of idempotency keys and etcd", () => {
   });
 });
 
-describe.skipIf(!hasRelease(RELEASE_0_3_0))("an earlier release after a crash", () => {
+needs(`commit ${RELEASE_0_3_0}`).describe("an earlier release after a crash", () => {
   const writes = {
     "an idempotency key": [RELEASE_0_3_0, "", ONE],
     "a TTL": [RELEASE_0_4_0, "?ttl=1h", {}],
   } as const;
   for (const [name, [release, query, headers]] of Object.entries(writes)) {
-    longTest(`rejects a log with ${name}, and changes no file`, async () => {
+    long.test(`rejects a log with ${name}, and changes no file`, async () => {
       // The database does not commit, so only the log shows that the data is newer.
       const first = await start({ flags: ["--backend-batch-interval=1h"] });
       await fetch(`${first.url}/kv/k${query}`, { method: "PUT", body: "v", headers });

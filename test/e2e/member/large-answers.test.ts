@@ -9,13 +9,13 @@ import { Client } from "../../../src/client/index.ts";
 import { BunClock } from "../../../src/io/bun/index.ts";
 import { cairnCommand } from "../../support/cairn-command.ts";
 import { WAIT_MS } from "../../support/limits.ts";
-import { longTest } from "../../support/long-test.ts";
+import { long } from "../../support/marks.ts";
 import { startMember } from "../../support/reference-etcd.ts";
 
 const KEYS = 600;
 const VALUE_BYTES = 20_000;
 
-longTest("our etcdctl takes lists, watches and snapshots of more than ten megabytes", async () => {
+long.test("our etcdctl takes lists, watches and snapshots of more than ten megabytes", async () => {
   const member = await startMember({ kind: "cairn" });
   const directory = mkdtempSync(join(tmpdir(), "cairn-large-"));
   try {

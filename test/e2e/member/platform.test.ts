@@ -2,17 +2,18 @@
 // over open files. CAIRN_PLATFORM_COMMAND runs them on the executable of another platform, such as
 // "wine dist/cairn-windows-amd64.exe". See docs/internals/testing.md.
 
-import { afterAll, expect, test } from "bun:test";
+import { afterAll, expect } from "bun:test";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { cairnBinary, cairnCommand, isAotUnderTest } from "../../support/cairn-command.ts";
 import { freePort } from "../../support/cluster/ports.ts";
 import { WAIT_MS } from "../../support/limits.ts";
-import { concurrentLongTest, hasLongTests } from "../../support/long-test.ts";
+import { long } from "../../support/marks.ts";
 import { MemberProcess } from "../../support/member-process.ts";
-import { lacks } from "../../support/requirements.ts";
 import { runProgram } from "../../support/run-program.ts";
 import { newDirectory, removeServerDirectories } from "../../support/server-process.ts";
+
+const { test } = long;
 
 const EMULATED = process.env.CAIRN_PLATFORM_COMMAND?.split(" ");
 const READY = "ready to serve client requests";
@@ -75,32 +76,29 @@ test.concurrent("a second member waits for the data directory, and has every wri
   ]);
 });
 
-concurrentLongTest(
-  "a second member leaves the archive alone while the first has the data directory",
-  async () => {
-    const directory = newDirectory();
-    const keys = join(directory, "keys");
-    writeFileSync(keys, Buffer.alloc(32, "key").toString("base64"));
-    const flags = [
-      `--archive=file://${directory}/archive`,
-      `--archive-key-file=${keys}`,
-      "--archive-sync",
-    ];
-    const first = await startMember(join(directory, "data"), flags);
-    await first.serves();
-    await first.put("archived");
-    const second = await startMember(join(directory, "data"), flags);
-    await second.logs(WAITING, READY);
-    // A member logs this line when it opens the archive.
-    expect(first.log()).toContain("encrypting the archive");
-    expect(second.log()).not.toContain("encrypting the archive");
-    await second.kill();
-    await first.kill();
-    const restored = await startMember(join(directory, "empty"), flags);
-    await restored.serves();
-    expect(await restored.get("archived")).toBe("archived");
-  },
-);
+test.concurrent("a second member leaves the archive alone while the first has the data directory", async () => {
+  const directory = newDirectory();
+  const keys = join(directory, "keys");
+  writeFileSync(keys, Buffer.alloc(32, "key").toString("base64"));
+  const flags = [
+    `--archive=file://${directory}/archive`,
+    `--archive-key-file=${keys}`,
+    "--archive-sync",
+  ];
+  const first = await startMember(join(directory, "data"), flags);
+  await first.serves();
+  await first.put("archived");
+  const second = await startMember(join(directory, "data"), flags);
+  await second.logs(WAITING, READY);
+  // A member logs this line when it opens the archive.
+  expect(first.log()).toContain("encrypting the archive");
+  expect(second.log()).not.toContain("encrypting the archive");
+  await second.kill();
+  await first.kill();
+  const restored = await startMember(join(directory, "empty"), flags);
+  await restored.serves();
+  expect(await restored.get("archived")).toBe("archived");
+});
 
 test.concurrent("a snapshot is saved, restored and served", async () => {
   const directory = newDirectory();
@@ -133,16 +131,15 @@ async function checkFacts(launcher) {
 test.concurrent("doctor checks a member with the facts that this system provides", () =>
   checkFacts([]));
 
-test.concurrent.skipIf(lacks("linux", "root", "unshare"))(
-  "doctor checks a member whose facts in /proc are empty",
-  () => {
+long
+  .needs("linux", "root", "unshare")
+  .test.concurrent("doctor checks a member whose facts in /proc are empty", () => {
     const hide =
       'for name in limits status cgroup mountinfo; do mount --bind /dev/null /proc/$$/$name; done; exec "$@"';
     return checkFacts(["unshare", "--mount", "sh", "-ec", hide, "sh"]);
-  },
-);
+  });
 
-concurrentLongTest("the log is created in an empty directory that already exists", async () => {
+test.concurrent("the log is created in an empty directory that already exists", async () => {
   const flags = [`--wal-dir=${newDirectory()}`];
   const member = await startMember(newDirectory(), flags);
   await member.serves();
@@ -152,45 +149,50 @@ concurrentLongTest("the log is created in an empty directory that already exists
 // Wine 10 cannot rename over an open file, although Windows can.
 const isWine = EMULATED?.[0]?.includes("wine") ?? false;
 
-test.concurrent.skipIf(isWine || !hasLongTests)(
-  "a defragmentation replaces the database file while it holds the lock",
-  async () => {
-    const data = newDirectory();
-    const first = await startMember(data);
-    await first.serves();
-    await first.put("kept");
-    await first.kill();
-    await succeed("util", "defrag", `--data-dir=${data}`);
-    const second = await startMember(data);
-    await second.serves();
-    expect(await second.get("kept")).toBe("kept");
-  },
-);
+long
+  .needs({ "a system other than Wine": !isWine })
+  .test.concurrent(
+    "a defragmentation replaces the database file while it holds the lock",
+    async () => {
+      const data = newDirectory();
+      const first = await startMember(data);
+      await first.serves();
+      await first.put("kept");
+      await first.kill();
+      await succeed("util", "defrag", `--data-dir=${data}`);
+      const second = await startMember(data);
+      await second.serves();
+      expect(await second.get("kept")).toBe("kept");
+    },
+  );
 
 // The limit on private mappings stands in for the commit limit, which belongs to the whole machine.
-test.concurrent.skipIf(lacks("linux", "root", "unshare") || cairnBinary() === null)(
-  "a member and a command that locks its files start under strict overcommit with 1 GiB",
-  async () => {
-    const [files, data] = [newDirectory(), newDirectory()];
-    const strict = `echo 2 >${files}/mode
+long
+  .needs("linux", "root", "unshare", { "the executable": cairnBinary() !== null })
+  .test.concurrent(
+    "a member and a command that locks its files start under strict overcommit with 1 GiB",
+    async () => {
+      const [files, data] = [newDirectory(), newDirectory()];
+      const strict = `echo 2 >${files}/mode
       sed 's/^CommitLimit.*/CommitLimit: 1048576 kB/' /proc/meminfo >${files}/meminfo
       mount --bind ${files}/mode /proc/sys/vm/overcommit_memory
       mount --bind ${files}/meminfo /proc/meminfo
       ulimit -d 1048576
       exec "$@"`;
-    const launcher = ["unshare", "--mount", "sh", "-ec", strict, "sh"];
-    const member = await startMember(data, [], {}, launcher);
-    await member.serves();
-    await member.put("key");
-    await member.kill();
-    const cmd = [...launcher, ...commandOf("util"), "defrag", `--data-dir=${data}`];
-    const ended = await runProgram({ cmd, environment: process.env, limitMs: WAIT_MS });
-    expect(ended).toMatchObject({ code: 0 });
-  },
-);
+      const launcher = ["unshare", "--mount", "sh", "-ec", strict, "sh"];
+      const member = await startMember(data, [], {}, launcher);
+      await member.serves();
+      await member.put("key");
+      await member.kill();
+      const cmd = [...launcher, ...commandOf("util"), "defrag", `--data-dir=${data}`];
+      const ended = await runProgram({ cmd, environment: process.env, limitMs: WAIT_MS });
+      expect(ended).toMatchObject({ code: 0 });
+    },
+  );
 
-const canPreload =
-  process.platform === "linux" && EMULATED === undefined && Bun.which("cc") !== null;
+const withPreload = long.needs("a Linux kernel", "cc", {
+  "a native executable": EMULATED === undefined,
+});
 
 /** Compiles C functions that replace those of the C library, and returns the environment for that. */
 function preloading(source) {
@@ -203,7 +205,7 @@ function preloading(source) {
   return { LD_PRELOAD: join(directory, "shim.so") };
 }
 
-test.skipIf(!canPreload)("a member names executable memory if it may not have any", async () => {
+withPreload.test("a member names executable memory if it may not have any", async () => {
   // This is PR_SET_MDWE, which systemd uses. Kernels before 6.3 lack it, so the runtime is also told directly.
   const environment = preloading(`
     #include <sys/prctl.h>
@@ -219,7 +221,7 @@ test.skipIf(!canPreload)("a member names executable memory if it may not have an
   expect(await member.exited).toBe(1);
 });
 
-test.skipIf(!canPreload)("without the C library, only a member in memory starts", async () => {
+withPreload.test("without the C library, only a member in memory starts", async () => {
   const environment = preloading(`
     #define _GNU_SOURCE
     #include <dlfcn.h>

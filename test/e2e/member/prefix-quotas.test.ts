@@ -6,14 +6,14 @@ import { join } from "node:path";
 import { cairnCommand } from "../../support/cairn-command.ts";
 import { ClusterProcesses } from "../../support/cluster/cluster-processes.ts";
 import { TEST_MS, WAIT_MS } from "../../support/limits.ts";
-import { describeLong } from "../../support/long-test.ts";
+import { long } from "../../support/marks.ts";
 import { type Ended, runProgram } from "../../support/run-program.ts";
 import { memberFlags, removeServerDirectories, start } from "../../support/server-process.ts";
 
 const EVENTS = "/registry/events/";
 const FULL = `quota exceeded for prefix ${EVENTS}`;
 
-describeLong("quotas of prefixes", () => {
+long.describe("quotas of prefixes", () => {
   let cluster: ClusterProcesses;
 
   beforeAll(async () => {

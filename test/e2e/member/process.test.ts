@@ -1,17 +1,19 @@
 // The server as a process: what it prints when it starts and stops, the flags it refuses, where its
 // settings come from, and that two cannot have one data directory.
 
-import { afterEach, describe, expect, test } from "bun:test";
+import { afterEach, expect } from "bun:test";
 import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { cairnCommand, cairnExists } from "../../support/cairn-command.ts";
+import { cairnCommand } from "../../support/cairn-command.ts";
 import { TEST_MS, WAIT_MS } from "../../support/limits.ts";
+import { long } from "../../support/marks.ts";
 import { MemberProcess } from "../../support/member-process.ts";
 import { repositoryDirectory } from "../../support/reference.ts";
 import { freePort, type Member, memberFlags, startMember } from "../../support/reference-etcd.ts";
-import { lacks } from "../../support/requirements.ts";
 import { until } from "../../support/until.ts";
+
+const { describe, test } = long;
 
 const path = process.env.PATH ?? "";
 
@@ -49,7 +51,7 @@ function logLines(text: string): LogLine[] {
     .map((line) => JSON.parse(line) as LogLine);
 }
 
-describe.skipIf(!cairnExists())("the server process", () => {
+describe("the server process", () => {
   const members: Member[] = [];
   const directories: string[] = [];
   afterEach(async () => {
@@ -113,7 +115,7 @@ describe.skipIf(!cairnExists())("the server process", () => {
     TEST_MS,
   );
 
-  test.skipIf(lacks("linux"))(
+  long.needs("linux").test(
     "sets up its runtime, unless it is told how; its id stays",
     async () => {
       const variable = "MIMALLOC_PURGE_DELAY";

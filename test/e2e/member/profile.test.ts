@@ -1,12 +1,11 @@
 // CPU profiles of the compiled executable, whose build decides which names and lines they have.
 
-import { describe, expect } from "bun:test";
+import { expect } from "bun:test";
 import { readdirSync, readFileSync } from "node:fs";
 import { dirname } from "node:path";
 import { WAIT_MS } from "../../support/limits.ts";
-import { concurrentLongTest } from "../../support/long-test.ts";
+import { long, needs } from "../../support/marks.ts";
 import { startMember } from "../../support/reference-etcd.ts";
-import { lacks } from "../../support/requirements.ts";
 import { runProgram } from "../../support/run-program.ts";
 import { until } from "../../support/until.ts";
 
@@ -29,12 +28,12 @@ function sleepsOf(pid) {
   return new Map(threads);
 }
 
-concurrentLongTest("there are no profiles without --enable-pprof", async () => {
+long.test.concurrent("there are no profiles without --enable-pprof", async () => {
   await using scene = await start([]);
   expect((await scene.profile(1)).status).toBe(404);
 });
 
-concurrentLongTest("one profile runs at a time, and ends when its caller leaves", async () => {
+long.test.concurrent("one profile runs at a time, and ends when its caller leaves", async () => {
   await using scene = await start();
   const callers = new AbortController();
   const both = [1, 2].map(() => scene.profile(300, callers.signal).catch(() => null));
@@ -47,8 +46,8 @@ concurrentLongTest("one profile runs at a time, and ends when its caller leaves"
   await until(async () => (await scene.profile(1)).ok);
 });
 
-describe.skipIf(lacks("linux", "go-with-etcd"))("a profile", () => {
-  concurrentLongTest("leaves the sampler at rest", async () => {
+needs("linux", "go-with-etcd").describe("a profile", () => {
+  long.test.concurrent("leaves the sampler at rest", async () => {
     await using scene = await start();
     const { pid } = scene.member;
     expect((await scene.profile(1)).ok).toBe(true);
@@ -61,7 +60,7 @@ describe.skipIf(lacks("linux", "go-with-etcd"))("a profile", () => {
     });
   });
 
-  concurrentLongTest("shows root the functions, files and lines in go tool pprof", async () => {
+  long.test.concurrent("shows root the functions, files and lines in go tool pprof", async () => {
     await using scene = await start();
     const { member, post } = scene;
     await post("auth/user/add", { name: "root", password: "secret" });

@@ -1,13 +1,16 @@
 // The help, the version and the TTL flags under the name cairn, and under the names of etcd's programs.
-import { afterAll, expect, test } from "bun:test";
+import { afterAll, expect } from "bun:test";
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { CAIRN_VERSION } from "../../../src/base/version.ts";
 import { FLAGS } from "../../../src/member/settings/index.ts";
 import { cairnBinary, isAotUnderTest } from "../../support/cairn-command.ts";
 import { WAIT_MS } from "../../support/limits.ts";
+import { long } from "../../support/marks.ts";
 import { repositoryDirectory } from "../../support/reference.ts";
 import { memberFlags, removeServerDirectories, start } from "../../support/server-process.ts";
+
+const { test } = long;
 
 afterAll(removeServerDirectories);
 
@@ -66,13 +69,12 @@ test("etcd's names keep their usage texts", async () => {
   expect((await run("etcdctl --help")).stdout).not.toContain("Examples:");
 });
 
-test.skipIf(process.env.CAIRN_BINARY && !isAotUnderTest)(
-  "the help names the manual by a path that exists",
-  async () => {
+long
+  .needs({ "a build of this source": !process.env.CAIRN_BINARY || isAotUnderTest })
+  .test("the help names the manual by a path that exists", async () => {
     const [, path] = /starts at (.*)\.$/m.exec((await run("cairn --help")).stdout);
     expect(existsSync(join(binary ? "/" : repositoryDirectory, path))).toBeTrue();
-  },
-);
+  });
 
 test("cairn version shows the release, and a script finds etcd's lines where they were", async () => {
   const { stdout: etcd } = await run("etcd --version");

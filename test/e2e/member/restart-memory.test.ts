@@ -1,15 +1,14 @@
 // A nearly full member never holds two key indexes for long: neither after a repair nor for a snapshot.
 
-import { afterEach, expect, test } from "bun:test";
+import { afterEach, expect } from "bun:test";
 import { closeSync, openSync, readFileSync, writeSync } from "node:fs";
 import { join } from "node:path";
 import { method } from "../../conformance/differential/grpc-client.ts";
 import { checkSameState } from "../../support/cluster/cluster-checks.ts";
 import { ClusterProcesses } from "../../support/cluster/cluster-processes.ts";
 import { TEST_MS } from "../../support/limits.ts";
-import { describeLong } from "../../support/long-test.ts";
+import { long, needs } from "../../support/marks.ts";
 import { serverCommand } from "../../support/reference-etcd.ts";
-import { lacks } from "../../support/requirements.ts";
 
 const LIMIT_KIB = 256 * 1024;
 const limit = `--memory-limit=${LIMIT_KIB * 1024}`;
@@ -39,8 +38,8 @@ const restartWithLimit = (member) => member.spawn([...cluster.flagsOf("existing"
 const residentKib = (member, field) =>
   Number(readFileSync(`/proc/${member.pid}/status`, "utf8").match(`${field}:\\s+(\\d+)`)![1]);
 
-describeLong("a nearly full member", () => {
-  const onLinux = test.skipIf(lacks("linux"));
+long.describe("a nearly full member", () => {
+  const onLinux = needs("linux").test;
 
   onLinux(
     "does not keep its previous state after a repair",

@@ -1,5 +1,5 @@
 // Long RangeStreams reuse their memory. Messages that wait must keep their bytes, whatever others read meanwhile.
-import { afterAll, beforeAll, expect, test } from "bun:test";
+import { afterAll, expect } from "bun:test";
 import { once } from "node:events";
 import * as http2 from "node:http2";
 import {
@@ -18,6 +18,9 @@ import { startRangeStream } from "../../../src/server/kv/range-stream.ts";
 import { openTestStore, putKey } from "../../../src/server/testing/stand-ins.ts";
 import { CertificateDirectory, makeAuthority } from "../../support/certificates.ts";
 import { envelope, rawCall, startFixture } from "../../support/grpc-fixture.ts";
+import { long } from "../../support/marks.ts";
+
+const { test } = long;
 
 const KEYS = 1200;
 /** Records that share a leaf, fill one, or exceed the memory that is reused. */
@@ -36,7 +39,7 @@ const parts = {
 };
 const directory = new CertificateDirectory();
 
-beforeAll(() => {
+long.beforeAll(() => {
   for (let i = 0; i < KEYS; i++) {
     putKey(store, keyOf(i), valueAt(i));
     // The last records are served from the open batch.

@@ -1,12 +1,12 @@
 // What only a running server shows: settings from the environment and a file, the order of the log, the wait status,
 // listeners of every kind.
 
-import { afterAll, describe, expect, test } from "bun:test";
+import { afterAll, expect } from "bun:test";
 import { mkdirSync, writeFileSync } from "node:fs";
 import { connect } from "node:net";
 import { join } from "node:path";
 import { makeAuthority } from "../../support/certificates.ts";
-import { longTest } from "../../support/long-test.ts";
+import { long } from "../../support/marks.ts";
 import { freePort } from "../../support/reference-etcd.ts";
 import {
   health,
@@ -17,6 +17,8 @@ import {
   start,
 } from "../../support/server-process.ts";
 import { until } from "../../support/until.ts";
+
+const { describe, test } = long;
 
 afterAll(removeServerDirectories);
 
@@ -134,7 +136,7 @@ describe.concurrent("a running server", () => {
     expect((await member.ended).signal).toBe("SIGTERM");
   });
 
-  longTest("probes and metrics of a member that waits for its peers", async () => {
+  test("probes and metrics of a member that waits for its peers", async () => {
     const ports = await Promise.all([freePort(), freePort(), freePort()]);
     const [client, metrics, peer] = ports.map((port) => `http://127.0.0.1:${port}`);
     const flags = [

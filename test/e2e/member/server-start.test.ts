@@ -3,9 +3,8 @@
 
 import { afterAll, describe, expect, test } from "bun:test";
 import { WAIT_MS } from "../../support/limits.ts";
-import { describeWithReference } from "../../support/reference.ts";
+import { needs } from "../../support/marks.ts";
 import { serverCommand } from "../../support/reference-etcd.ts";
-import { lacks } from "../../support/requirements.ts";
 import type { Ended } from "../../support/run-program.ts";
 import {
   memberFlags,
@@ -103,7 +102,7 @@ const REFUSED_LATER: readonly string[][] = [
   ["--data-dir=/proc/nowhere"],
 ];
 
-describeWithReference("a refused start, beside the real etcd", () => {
+needs("etcd").describe("a refused start, beside the real etcd", () => {
   const compare = async (args: readonly string[], environment: Record<string, string> = {}) => {
     // One after the other: they are given the same ports.
     const real = await run("etcd", args, environment);
@@ -168,7 +167,7 @@ describe("answers without a member", () => {
     }
   });
 
-  test.skipIf(lacks("linux"))("few file descriptors are fatal", async () => {
+  needs("linux").test("few file descriptors are fatal", async () => {
     const flags = await memberFlags();
     const command = [...serverCommand("cairn"), ...flags].join(" ");
     const child = Bun.spawnSync({

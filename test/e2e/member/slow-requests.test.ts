@@ -5,7 +5,7 @@ import { utf8 } from "../../../src/base/bytes.ts";
 import { Client } from "../../../src/client/index.ts";
 import { BunClock } from "../../../src/io/bun/index.ts";
 import { TEST_MS } from "../../support/limits.ts";
-import { describeWithReference } from "../../support/reference.ts";
+import { needs } from "../../support/marks.ts";
 import { type Member, type MemberKind, startMember } from "../../support/reference-etcd.ts";
 import { until } from "../../support/until.ts";
 
@@ -94,7 +94,7 @@ async function start(kind: MemberKind) {
   return { member, client };
 }
 
-describeWithReference("slow requests in the log, beside a real etcd's", () => {
+needs("etcd").describe("slow requests in the log, beside a real etcd's", () => {
   test(
     "the same fields and texts",
     async () => {

@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { cairnCommand } from "../../support/cairn-command.ts";
 import { quickCluster } from "../../support/cluster/cluster-processes.ts";
 import { freePort } from "../../support/cluster/ports.ts";
-import { concurrentLongTest } from "../../support/long-test.ts";
+import { long } from "../../support/marks.ts";
 import { Scene } from "./phases/phases.ts";
 
 /** Opens a port and a socket file as descriptors 3 and 4, and becomes the member. */
@@ -43,25 +43,28 @@ const RESTARTS = {
 };
 
 for (const [name, restart] of Object.entries(RESTARTS)) {
-  concurrentLongTest(`the same process serves its supervisor's sockets after ${name}`, async () => {
-    await using scene = new Scene(await freePort());
-    await scene.prepare(2, quickCluster);
-    const { cluster, member } = scene;
-    const [url, unix] = [`http://${member.endpoint}`, join(cluster.directory, "socket")];
-    const port = String(member.place.clientPort);
-    member.command = ["python3", "-c", SUPERVISOR, port, unix, ...member.command];
-    await scene.startAll("--scrub-interval=100ms", `--listen-client-urls=${url},unix://${unix}`);
-    const value = "balance=1000".padStart(20_000);
-    await scene.put("account", value);
-    await restart(scene);
-    for (const options of [{}, { unix }]) {
-      // Only a response is retried, because no connection may be refused.
-      await cluster.wait("a read", async () => {
-        const response = await fetch(`${url}/kv/account0`, { ...options, keepalive: false });
-        return (await response.text()) === value;
-      });
-    }
-    await member.terminate();
-    expect(existsSync(unix)).toBe(true);
-  });
+  long.test.concurrent(
+    `the same process serves its supervisor's sockets after ${name}`,
+    async () => {
+      await using scene = new Scene(await freePort());
+      await scene.prepare(2, quickCluster);
+      const { cluster, member } = scene;
+      const [url, unix] = [`http://${member.endpoint}`, join(cluster.directory, "socket")];
+      const port = String(member.place.clientPort);
+      member.command = ["python3", "-c", SUPERVISOR, port, unix, ...member.command];
+      await scene.startAll("--scrub-interval=100ms", `--listen-client-urls=${url},unix://${unix}`);
+      const value = "balance=1000".padStart(20_000);
+      await scene.put("account", value);
+      await restart(scene);
+      for (const options of [{}, { unix }]) {
+        // Only a response is retried, because no connection may be refused.
+        await cluster.wait("a read", async () => {
+          const response = await fetch(`${url}/kv/account0`, { ...options, keepalive: false });
+          return (await response.text()) === value;
+        });
+      }
+      await member.terminate();
+      expect(existsSync(unix)).toBe(true);
+    },
+  );
 }

@@ -6,7 +6,7 @@ import { join } from "node:path";
 import * as grpcJs from "@grpc/grpc-js";
 import { loadSync } from "@grpc/proto-loader";
 import { TEST_MS } from "../../support/limits.ts";
-import { describeLong, describeLongWithReference } from "../../support/long-test.ts";
+import { long } from "../../support/marks.ts";
 import {
   type CollectedSpan,
   type Collector,
@@ -128,7 +128,7 @@ const outline = (spans: readonly CollectedSpan[]): string[] =>
     )
     .sort();
 
-describeLongWithReference("traces beside a real etcd's", () => {
+long.needs("etcd").describe("traces beside a real etcd's", () => {
   test.each([ALL, 0])(
     "of %p in a million: the same spans, parents and resource",
     async (rate) => {
@@ -140,7 +140,7 @@ describeLongWithReference("traces beside a real etcd's", () => {
   );
 });
 
-describeLong("traces", () => {
+long.describe("traces", () => {
   test(
     "a put says how long its commit and its application took",
     async () => {

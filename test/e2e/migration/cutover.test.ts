@@ -7,7 +7,7 @@ import { testSeed } from "../../../src/io/testing/test-seed.ts";
 import { method } from "../../conformance/differential/grpc-client.ts";
 import type { JsonObject } from "../../conformance/differential/plain.ts";
 import { checkStore } from "../../simulation/checkers/check-store.ts";
-import { cairnCommand, cairnExists } from "../../support/cairn-command.ts";
+import { cairnCommand } from "../../support/cairn-command.ts";
 import type { ClusterMember } from "../../support/cluster/cluster-member.ts";
 import { type ClusterProcesses, QUICK_EXIT } from "../../support/cluster/cluster-processes.ts";
 import { HistoryReader } from "../../support/cluster/history-reader.ts";
@@ -21,7 +21,7 @@ import {
   stateOf,
 } from "../../support/follow-process.ts";
 import { CTL_TIMEOUTS, TEST_MS, WAIT_MS } from "../../support/limits.ts";
-import { describeLongWithReference } from "../../support/long-test.ts";
+import { long } from "../../support/marks.ts";
 import { referenceProgram } from "../../support/reference.ts";
 import { runProgram } from "../../support/run-program.ts";
 
@@ -31,7 +31,7 @@ function run(command: readonly string[], limitMs = WAIT_MS) {
   return runProgram({ cmd: [...command], cwd: "/", environment: {}, limitMs });
 }
 
-describeLongWithReference("cairn ctl migrate", () => {
+long.needs("etcd").describe("cairn ctl migrate", () => {
   const made: { cluster: ClusterProcesses; follower: ClusterMember }[] = [];
   afterAll(async () => {
     for (const { cluster, follower } of made) {
@@ -65,7 +65,7 @@ describeLongWithReference("cairn ctl migrate", () => {
     return Promise.all(Array.from({ length: writersCount }, (_, writer) => write(writer)));
   }
 
-  describe.skipIf(!cairnExists())("beside etcd", () => {
+  describe("beside etcd", () => {
     test.concurrent(
       "a fenced cutover under load takes every acknowledged write along, and nothing else",
       async () => {

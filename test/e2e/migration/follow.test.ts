@@ -6,7 +6,6 @@ import { runs, testSeed } from "../../../src/io/testing/test-seed.ts";
 import { method } from "../../conformance/differential/grpc-client.ts";
 import type { JsonObject } from "../../conformance/differential/plain.ts";
 import { RandomSequence } from "../../conformance/differential/random-sequence.ts";
-import { cairnExists } from "../../support/cairn-command.ts";
 import type { ClusterMember } from "../../support/cluster/cluster-member.ts";
 import type { ClusterProcesses } from "../../support/cluster/cluster-processes.ts";
 import {
@@ -18,9 +17,9 @@ import {
   stateOf,
 } from "../../support/follow-process.ts";
 import { TEST_MS } from "../../support/limits.ts";
-import { describeLongWithReference } from "../../support/long-test.ts";
+import { long } from "../../support/marks.ts";
 
-describeLongWithReference("cairn follow", () => {
+long.needs("etcd").describe("cairn follow", () => {
   const made: { cluster: ClusterProcesses; follower: ClusterMember }[] = [];
   afterAll(async () => {
     for (const { cluster, follower } of made) {
@@ -63,7 +62,7 @@ describeLongWithReference("cairn follow", () => {
     }
   }
 
-  describe.skipIf(!cairnExists())("a learner of etcd", () => {
+  describe("a learner of etcd", () => {
     test.concurrent("responds like etcd to the reads that etcd passes through its log", async () => {
       const [TXN, ALARM] = [method("KV", "Txn"), method("Maintenance", "Alarm")];
       const { cluster, follower } = await follow(1, async (etcd) => {

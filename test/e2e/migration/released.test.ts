@@ -1,17 +1,19 @@
 // What releases stored opens whole. The directories are in test/support/fixtures/released, with a README.
 
-import { afterAll, describe, expect, test } from "bun:test";
+import { afterAll, expect } from "bun:test";
 import { cpSync, existsSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
 import { cairnCommand } from "../../support/cairn-command.ts";
 import { ManagedCluster } from "../../support/cluster/managed-cluster.ts";
 import { WAIT_MS } from "../../support/limits.ts";
-import { isChosen } from "../../support/long-test.ts";
+import { long } from "../../support/marks.ts";
 import { repositoryDirectory } from "../../support/reference.ts";
 import { freePort } from "../../support/reference-etcd.ts";
 import { contentOf } from "../../support/released-content.ts";
 import { runProgram } from "../../support/run-program.ts";
 import { newDirectory, removeServerDirectories, start } from "../../support/server-process.ts";
+
+const { describe, test } = long;
 
 const FIXTURES = join(repositoryDirectory, "test", "support", "fixtures", "released");
 const STORES = readdirSync(FIXTURES, { recursive: true })
@@ -170,7 +172,7 @@ const CHECKS = {
 
 describe("a store of a release opens whole", () => {
   for (const name of STORES) {
-    test.concurrent.skipIf(!isChosen(name))(name, async () => {
+    test.concurrent(name, async () => {
       const directory = newDirectory();
       const packed = join(FIXTURES, `${name}.tar.gz`);
       expect(Bun.spawnSync(["tar", "-C", directory, "-xzf", packed]).exitCode).toBe(0);

@@ -11,15 +11,11 @@ import { BunDisk } from "../../../src/io/bun/index.ts";
 import { GrpcClient, method } from "../../conformance/differential/grpc-client.ts";
 import type { JsonObject } from "../../conformance/differential/plain.ts";
 import { okOf } from "../../conformance/differential/side.ts";
-import { cairnCommand, cairnExists } from "../../support/cairn-command.ts";
+import { cairnCommand } from "../../support/cairn-command.ts";
 import { fill, filledRevisions, visible } from "../../support/filled-store.ts";
 import { CTL_TIMEOUTS, TEST_MS } from "../../support/limits.ts";
-import { longTest } from "../../support/long-test.ts";
-import {
-  describeWithReference,
-  referenceProgram,
-  repositoryDirectory,
-} from "../../support/reference.ts";
+import { long, needs } from "../../support/marks.ts";
+import { referenceProgram, repositoryDirectory } from "../../support/reference.ts";
 import {
   freePort,
   type Member,
@@ -131,7 +127,7 @@ async function makeEveryRequest(member: Member, client: GrpcClient): Promise<voi
   byRoot("auth", "disable");
 }
 
-describeWithReference("data directories of etcd under cairn", () => {
+needs("etcd").describe("data directories of etcd under cairn", () => {
   const directory = mkdtempSync(join(tmpdir(), "cairn-takeover-"));
   const members: Member[] = [];
   afterAll(async () => {
@@ -153,8 +149,8 @@ describeWithReference("data directories of etcd under cairn", () => {
     return { cluster_id, member_id, at: at!, hash: answer.hash! };
   }
 
-  describe.skipIf(!cairnExists())("go on", () => {
-    longTest(
+  describe("go on", () => {
+    long.test(
       "every request in the log has the effect that it had in etcd",
       async () => {
         const etcd = await start("etcd", {});
@@ -190,7 +186,7 @@ describeWithReference("data directories of etcd under cairn", () => {
       TEST_MS,
     );
 
-    longTest(
+    long.test(
       "killed under load: nothing acknowledged is missing, and etcd would have had the same",
       async () => {
         for (let round = 0; round < rounds; round++) {
@@ -213,7 +209,7 @@ describeWithReference("data directories of etcd under cairn", () => {
       TEST_MS * Math.max(1, rounds / 10),
     );
 
-    longTest(
+    long.test(
       "three members: all stop, all start as cairn, and all go back",
       async () => {
         const names = ["a", "b", "c"];
@@ -290,7 +286,7 @@ describeWithReference("data directories of etcd under cairn", () => {
       TEST_MS,
     );
 
-    longTest(
+    long.test(
       "and back: an exported member goes on as etcd, killed under load or not",
       async () => {
         const cairn = await start("cairn", {});
@@ -316,7 +312,7 @@ describeWithReference("data directories of etcd under cairn", () => {
       TEST_MS,
     );
 
-    longTest(
+    long.test(
       "and back: after two restores, etcd and cairn compute the same hash of the exported data",
       async () => {
         let cairn = await start("cairn", {});
@@ -343,7 +339,7 @@ describeWithReference("data directories of etcd under cairn", () => {
       TEST_MS,
     );
 
-    longTest(
+    long.test(
       "and back: etcd has the effect of every request that was only in the log",
       async () => {
         const first = await start("cairn", {});

@@ -1,11 +1,11 @@
 // A cluster of an earlier release is upgraded member by member, under load and with users. A cluster of the latest
 // release is then rolled back and upgraded again.
 
-import { expect, test } from "bun:test";
+import { expect } from "bun:test";
 import { cairnCommand } from "../../support/cairn-command.ts";
 import { TEST_MS } from "../../support/limits.ts";
-import { hasLongTests } from "../../support/long-test.ts";
-import { hasRelease, releasedProgram } from "../../support/released-program.ts";
+import { hasLongTests, long } from "../../support/marks.ts";
+import { releasedProgram } from "../../support/released-program.ts";
 import { RollingUpgrade } from "../../support/rolling-upgrade.ts";
 
 /** Releases 0.9.0 to 0.2.0, and a build before them whose members speak only protocol 2. */
@@ -23,14 +23,10 @@ const RELEASES = [
 const QUICK = ["--unsafe-no-fsync", "--bcrypt-cost=4"];
 
 for (const commit of RELEASES) {
-  const isMissing = !hasRelease(commit);
-  const why = isMissing
-    ? " (skipped: the commit is not in this clone; run git fetch --unshallow)"
-    : "";
   const released = hasLongTests ? releasedProgram(commit) : null;
   // The writes have a fixed rate, so concurrent clusters would starve each other of CPU time.
-  test.skipIf(released === null)(
-    `a cluster of ${commit} is upgraded while it is written to${why}`,
+  long.needs(`commit ${commit}`).test(
+    `a cluster of ${commit} is upgraded while it is written to`,
     async () => {
       const older = [released, "server"];
       const upgrade = await RollingUpgrade.start(older, QUICK);

@@ -3,13 +3,13 @@
 import { expect } from "bun:test";
 import { once } from "node:events";
 import { cairnCommand } from "../../support/cairn-command.ts";
-import { longTest } from "../../support/long-test.ts";
 import { LoopbackProxy } from "../../support/loopback-proxy.ts";
+import { long } from "../../support/marks.ts";
 import { referenceDirectory, referenceProgram } from "../../support/reference.ts";
 import { startMember } from "../../support/reference-etcd.ts";
 import { until } from "../../support/until.ts";
 
-longTest("commands reach a member through the proxy, except on loopback", async () => {
+long.test("commands reach a member through the proxy, except on loopback", async () => {
   const member = await startMember({ kind: "cairn" });
   const proxy = new LoopbackProxy(member.ports.client);
   await once(proxy.server.listen(0, "127.0.0.1"), "listening");

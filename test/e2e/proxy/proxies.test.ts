@@ -10,8 +10,8 @@ import { Client } from "../../../src/client/index.ts";
 import { BunClock } from "../../../src/io/bun/index.ts";
 import { silentLogger } from "../../../src/io/index.ts";
 import { WAIT_MS } from "../../support/limits.ts";
-import { longTest } from "../../support/long-test.ts";
-import { describeWithReference, referenceProgram } from "../../support/reference.ts";
+import { long, needs } from "../../support/marks.ts";
+import { referenceProgram } from "../../support/reference.ts";
 import {
   freePort,
   type Member,
@@ -93,8 +93,8 @@ role list
 auth status
 user get nobody`.split("\n");
 
-describeWithReference("grpc-proxy", () => {
-  longTest("etcdctl says the same through ours as through etcd's", async () => {
+needs("etcd").describe("grpc-proxy", () => {
+  long.test("etcdctl says the same through ours as through etcd's", async () => {
     const said: unknown[][] = [];
     for (const kind of ["etcd", "cairn"] as const) {
       const namespace = `--namespace=/${kind}/`;
@@ -161,7 +161,7 @@ test("only cairn's clients are told of progress at a compaction, also behind grp
 });
 
 describe("no event is lost", () => {
-  longTest("when connections between grpc-proxy and member break", async () => {
+  long.test("when connections between grpc-proxy and member break", async () => {
     const cut = async (): Promise<TcpProxy> => {
       const [host, port] = member.endpoint.split(":") as [string, string];
       const targets = [{ host, port: Number(port) }];

@@ -13,7 +13,7 @@ import { checkSameState } from "../../support/cluster/cluster-checks.ts";
 import type { ClusterMember } from "../../support/cluster/cluster-member.ts";
 import { ClusterProcesses } from "../../support/cluster/cluster-processes.ts";
 import { TEST_MS } from "../../support/limits.ts";
-import { describeLong } from "../../support/long-test.ts";
+import { long } from "../../support/marks.ts";
 import { serverCommand } from "../../support/reference-etcd.ts";
 import { runProgram } from "../../support/run-program.ts";
 
@@ -107,7 +107,7 @@ async function repair(all: ClusterProcesses, member: ClusterMember): Promise<voi
   expect(code, `${stdout}${stderr}`).toBe(0);
 }
 
-describeLong("members that compare their data", () => {
+long.describe("members that compare their data", () => {
   test.concurrent(
     "a changed value keeps a member from starting, else raises the alarm until it is repaired",
     async () => {

@@ -1,5 +1,5 @@
 // `cairn ctl restore` with running processes.
-import { describe, expect } from "bun:test";
+import { expect } from "bun:test";
 import {
   cpSync,
   mkdtempSync,
@@ -17,11 +17,7 @@ import { ClusterProcesses } from "../../support/cluster/cluster-processes.ts";
 import { send } from "../../support/cluster/live-restore.ts";
 import { ManagedCluster } from "../../support/cluster/managed-cluster.ts";
 import { CTL_TIMEOUTS, WAIT_MS } from "../../support/limits.ts";
-import {
-  concurrentLongTest,
-  describeLongWithReference,
-  hasLongTests,
-} from "../../support/long-test.ts";
+import { hasLongTests, long } from "../../support/marks.ts";
 import { serverCommand } from "../../support/reference-etcd.ts";
 import { releasedProgram } from "../../support/released-program.ts";
 import { runProgram } from "../../support/run-program.ts";
@@ -114,7 +110,7 @@ function createFixture() {
   };
 }
 
-concurrentLongTest(
+long.test.concurrent(
   "the command previews, needs a confirmation, restores three members and prints its undo",
   async () => {
     await using fixture = createFixture();
@@ -172,7 +168,7 @@ concurrentLongTest(
   },
 );
 
-concurrentLongTest("a rebuilt cluster stays above the revisions of the lost one", async () => {
+long.test.concurrent("a rebuilt cluster stays above the revisions of the lost one", async () => {
   await using fixture = createFixture();
   const { pathOf, start, tryCtl, ctl, rejection, restore, value, put, snapshot } = fixture;
   const archiveFlags = (name: string) => [
@@ -215,7 +211,7 @@ concurrentLongTest("a rebuilt cluster stays above the revisions of the lost one"
   expect(warnings).toEqual([]);
 });
 
-concurrentLongTest(
+long.test.concurrent(
   "only root may restore, and the users change only with --with-users",
   async () => {
     await using fixture = createFixture();
@@ -280,7 +276,7 @@ concurrentLongTest(
   },
 );
 
-concurrentLongTest(
+long.test.concurrent(
   "a restore works under an alarm, imports none, and stays within the quota",
   async () => {
     await using fixture = createFixture();
@@ -317,7 +313,7 @@ concurrentLongTest(
   },
 );
 
-concurrentLongTest("--force-new-cluster keeps a restore", async () => {
+long.test.concurrent("--force-new-cluster keeps a restore", async () => {
   await using fixture = createFixture();
   const { start, restore, value, put, snapshot } = fixture;
   const cluster = await start(3);
@@ -330,7 +326,7 @@ concurrentLongTest("--force-new-cluster keeps a restore", async () => {
   expect(await put("later")).toBeGreaterThan(revision);
 });
 
-concurrentLongTest(
+long.test.concurrent(
   "a takeover stays above the revision of a restore, even if its entry was not archived",
   async () => {
     await using fixture = createFixture();
@@ -368,7 +364,7 @@ concurrentLongTest(
   },
 );
 
-concurrentLongTest("a member in memory archives its restore on the same timeline", async () => {
+long.test.concurrent("a member in memory archives its restore on the same timeline", async () => {
   await using fixture = createFixture();
   const { pathOf, start, restore, value, snapshot } = fixture;
   const archive = `file://${pathOf("archive")}`;
@@ -380,7 +376,7 @@ concurrentLongTest("a member in memory archives its restore on the same timeline
   expect(readdirSync(pathOf("archive")).filter((name) => /-\d{4}$/.test(name))).toHaveLength(1);
 });
 
-concurrentLongTest("an archive that is enabled after a restore needs no image", async () => {
+long.test.concurrent("an archive that is enabled after a restore needs no image", async () => {
   await using fixture = createFixture();
   const { pathOf, start, restore, snapshot } = fixture;
   const cluster = await start(1);
@@ -395,7 +391,7 @@ concurrentLongTest("an archive that is enabled after a restore needs no image", 
   expect((await run("archive", "verify", archive)).code).toBe(0);
 });
 
-concurrentLongTest(
+long.test.concurrent(
   "a member without the archive cannot restore a cluster that has one",
   async () => {
     await using fixture = createFixture();
@@ -411,7 +407,7 @@ concurrentLongTest(
   },
 );
 
-concurrentLongTest("a cluster without data wakes with the restored keys", async () => {
+long.test.concurrent("a cluster without data wakes with the restored keys", async () => {
   await using fixture = createFixture();
   const { createManaged, restore, value, put, snapshot } = fixture;
   const managed = await createManaged();
@@ -426,8 +422,8 @@ concurrentLongTest("a cluster without data wakes with the restored keys", async 
   expect(await put("later")).toBeGreaterThan(revision);
 });
 
-describeLongWithReference("from etcd", () => {
-  concurrentLongTest("a snapshot is restored with its users", async () => {
+long.needs("etcd").describe("from etcd", () => {
+  long.test.concurrent("a snapshot is restored with its users", async () => {
     await using fixture = createFixture();
     const { start, rejection, restore, value, snapshot, enableAuth } = fixture;
     await start(1, [], serverCommand("etcd"));
@@ -441,8 +437,8 @@ describeLongWithReference("from etcd", () => {
   });
 });
 
-describe.skipIf(released === null)("release 0.3.0", () => {
-  concurrentLongTest(
+long.needs(`commit ${RELEASE_0_3_0}`).describe("release 0.3.0", () => {
+  long.test.concurrent(
     "prevents a restore, provides its snapshot, and rejects the restored data",
     async () => {
       await using fixture = createFixture();
@@ -478,7 +474,7 @@ describe.skipIf(released === null)("release 0.3.0", () => {
   );
 });
 
-concurrentLongTest("a restore finds a revision that was not archived yet", async () => {
+long.test.concurrent("a restore finds a revision that was not archived yet", async () => {
   await using fixture = createFixture();
   const { start, pathOf, put, restore, value } = fixture;
   await start(1, [`--archive=file://${pathOf("archive")}`, "--archive-interval=1m"]);

@@ -5,12 +5,13 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { runOurs } from "../../../src/cli/ctl/testing/reference-program.ts";
 import { cairnCommand } from "../../support/cairn-command.ts";
-import { concurrentLongTest, hasLongTests } from "../../support/long-test.ts";
+import { hasLongTests, long } from "../../support/marks.ts";
 import { startMember } from "../../support/reference-etcd.ts";
 import { releasedProgram } from "../../support/released-program.ts";
 import { settle } from "../../support/settle.ts";
 
 const released = hasLongTests ? releasedProgram("b3f5018") : null;
+const withRelease = long.needs("commit b3f5018");
 const root = mkdtempSync(join(tmpdir(), "cairn-deadlines-"));
 const members = [];
 
@@ -63,66 +64,71 @@ async function writeBad({ put, json }) {
   return (await put("app/token", "bad", "30d")).revision;
 }
 
-concurrentLongTest("undelete, import and restore return keys to their deadlines", async () => {
-  const archive = `--archive=file://${mkdtempSync(join(root, "archive"))}`;
-  const store = await start({ flags: [archive, "--archive-interval=100ms"] });
-  const { ctl, expiries } = store;
-  const revision = await writeGood(store);
-  const good = await expiries("app/");
-  const file = join(store.directory, "app.ndjson");
-  const snapshot = join(store.directory, "snapshot.db");
-  await ctl("snapshot", "save", snapshot);
-  await writeBad(store);
-
-  const tokenSecond = good[3][2].slice(17, 19);
-  const expiry = new RegExp(`\\d\\d:${tokenSecond}\\S*`).source;
-  expect(await ctl("history", "app/token")).toMatch(new RegExp(`created[^]*Expiry: \\S+${expiry}`));
-  const diff = await ctl("diff", `--from=${revision}`, "--prefix", "app/");
-  expect(diff).toMatch(/modified app\/same .*\nexpiry: \S+ to \S+\n\n/);
-  expect(diff).toMatch(/modified app\/permanent .*\nexpiry: none to \S+\n/);
-  const old = await ctl("get", "app/token", `--at=${revision}`, "-w=json");
-  expect(old).toMatch(/"expires_ms":\w+,"ttl_ms":900000/);
-
-  const undelete = ["undelete", `--at=${revision}`, "--prefix", "app/", "--yes"];
-  const ways = [
-    () => ctl(...undelete, "--overwrite"),
-    async () => {
-      await ctl("export", `--at=${revision}`, "--prefix", "app/", file);
-      await ctl("import", file, "--overwrite", "--yes");
-    },
-    async () => {
-      await ctl("compaction", String((await store.put("other", "")).revision));
-      await settle(store.member.url);
-      await ctl(...undelete, "--exact");
-    },
-    () => ctl("restore", `--at=${revision}`, "--yes"),
-  ];
-  for (const goBack of ways) {
+withRelease.test.concurrent(
+  "undelete, import and restore return keys to their deadlines",
+  async () => {
+    const archive = `--archive=file://${mkdtempSync(join(root, "archive"))}`;
+    const store = await start({ flags: [archive, "--archive-interval=100ms"] });
+    const { ctl, expiries } = store;
+    const revision = await writeGood(store);
+    const good = await expiries("app/");
+    const file = join(store.directory, "app.ndjson");
+    const snapshot = join(store.directory, "snapshot.db");
+    await ctl("snapshot", "save", snapshot);
     await writeBad(store);
-    await goBack();
-    expect(await expiries("app/")).toEqual(good);
-  }
 
-  const other = await start();
-  await other.ctl("import", file, "--to=imported/", "--yes");
-  expect(await other.expiries("imported/")).toEqual(good);
+    const tokenSecond = good[3][2].slice(17, 19);
+    const expiry = new RegExp(`\\d\\d:${tokenSecond}\\S*`).source;
+    expect(await ctl("history", "app/token")).toMatch(
+      new RegExp(`created[^]*Expiry: \\S+${expiry}`),
+    );
+    const diff = await ctl("diff", `--from=${revision}`, "--prefix", "app/");
+    expect(diff).toMatch(/modified app\/same .*\nexpiry: \S+ to \S+\n\n/);
+    expect(diff).toMatch(/modified app\/permanent .*\nexpiry: none to \S+\n/);
+    const old = await ctl("get", "app/token", `--at=${revision}`, "-w=json");
+    expect(old).toMatch(/"expires_ms":\w+,"ttl_ms":900000/);
 
-  const older = await start({ isReleased: true });
-  await older.ctl("import", file, "--yes");
-  const { expiresAt } = await older.json("GET", "/kv/app/token");
-  expect(Date.parse(expiresAt) - Date.parse(good[3][2])).toBeWithin(0, 60_000);
+    const undelete = ["undelete", `--at=${revision}`, "--prefix", "app/", "--yes"];
+    const ways = [
+      () => ctl(...undelete, "--overwrite"),
+      async () => {
+        await ctl("export", `--at=${revision}`, "--prefix", "app/", file);
+        await ctl("import", file, "--overwrite", "--yes");
+      },
+      async () => {
+        await ctl("compaction", String((await store.put("other", "")).revision));
+        await settle(store.member.url);
+        await ctl(...undelete, "--exact");
+      },
+      () => ctl("restore", `--at=${revision}`, "--yes"),
+    ];
+    for (const goBack of ways) {
+      await writeBad(store);
+      await goBack();
+      expect(await expiries("app/")).toEqual(good);
+    }
 
-  // A cluster that has never had a TTL must not be rolled back once it has the leases of the snapshot.
-  const restored = await start();
-  await restored.ctl("restore", `--snapshot=${snapshot}`, "--yes");
-  expect(await restored.expiries("app/")).toEqual(good);
-  await restored.member.stop();
-  const { directory, member } = restored;
-  const rollback = start({ isReleased: true, directory, ports: member.ports });
-  await expect(rollback).rejects.toThrow("0.6.0");
-});
+    const other = await start();
+    await other.ctl("import", file, "--to=imported/", "--yes");
+    expect(await other.expiries("imported/")).toEqual(good);
 
-concurrentLongTest(
+    const older = await start({ isReleased: true });
+    await older.ctl("import", file, "--yes");
+    const { expiresAt } = await older.json("GET", "/kv/app/token");
+    expect(Date.parse(expiresAt) - Date.parse(good[3][2])).toBeWithin(0, 60_000);
+
+    // A cluster that has never had a TTL must not be rolled back once it has the leases of the snapshot.
+    const restored = await start();
+    await restored.ctl("restore", `--snapshot=${snapshot}`, "--yes");
+    expect(await restored.expiries("app/")).toEqual(good);
+    await restored.member.stop();
+    const { directory, member } = restored;
+    const rollback = start({ isReleased: true, directory, ports: member.ports });
+    await expect(rollback).rejects.toThrow("0.6.0");
+  },
+);
+
+long.test.concurrent(
   "an export has the later version only if one of its keys has a deadline",
   async () => {
     const { ctl, json, put, directory } = await start();
@@ -147,36 +153,43 @@ concurrentLongTest(
   },
 );
 
-concurrentLongTest("what 0.5.0 wrote still comes back, and the preview names it", async () => {
-  const old = await start({ isReleased: true });
-  const revision = await writeGood(old);
-  const file = join(old.directory, "app.ndjson");
-  await old.ctl("export", "--prefix", "app/", file);
-  // A cluster that cannot write a deadline shares the lease, as it always has.
-  expect(await old.ctl("copy", "app/token", "copy", "--yes")).toContain("keeps the lease");
-  await old.json("DELETE", "/kv/copy");
-  await writeBad(old);
-  await old.member.stop();
+withRelease.test.concurrent(
+  "what 0.5.0 wrote still comes back, and the preview names it",
+  async () => {
+    const old = await start({ isReleased: true });
+    const revision = await writeGood(old);
+    const file = join(old.directory, "app.ndjson");
+    await old.ctl("export", "--prefix", "app/", file);
+    // A cluster that cannot write a deadline shares the lease, as it always has.
+    expect(await old.ctl("copy", "app/token", "copy", "--yes")).toContain("keeps the lease");
+    await old.json("DELETE", "/kv/copy");
+    await writeBad(old);
+    await old.member.stop();
 
-  const { ctl, json, put, expiries } = await start({ directory: old.directory });
-  const named = /not recorded .*:\n {2}app\/deleted\n {2}app\/same\n {2}app\/token\n/;
-  const undelete = ["undelete", `--at=${revision}`, "--prefix", "app/", "--exact"];
-  expect(await ctl(...undelete)).toMatch(named);
-  expect(await ctl("import", file, "--overwrite")).toMatch(named);
-  expect(await ctl("history", "app/token")).toContain("Expiry: not recorded");
+    const { ctl, json, put, expiries } = await start({ directory: old.directory });
+    const named = /not recorded .*:\n {2}app\/deleted\n {2}app\/same\n {2}app\/token\n/;
+    const undelete = ["undelete", `--at=${revision}`, "--prefix", "app/", "--exact"];
+    expect(await ctl(...undelete)).toMatch(named);
+    expect(await ctl("import", file, "--overwrite")).toMatch(named);
+    expect(await ctl("history", "app/token")).toContain("Expiry: not recorded");
 
-  // The lease outlives its key, because the versions of 0.5.0 depend on it.
-  const before = await expiries("app/token");
-  const { revision: overwritten } = await put("app/token", "new", "5m");
-  await json("DELETE", "/kv/app/token");
-  const past = await json("GET", `/kv/app/token?revision=${overwritten - 1}`);
-  expect([past.expiresAt, past.ttlMs]).toEqual(before[0].slice(2));
-  await ctl(...undelete, "--yes");
-  const values = (await expiries("app/")).map(([key, value, at]) => [key, value, at !== undefined]);
-  expect(values).toEqual([
-    ["deleted", "good", true],
-    ["permanent", "good", false],
-    ["same", "good", true],
-    ["token", "good", true],
-  ]);
-});
+    // The lease outlives its key, because the versions of 0.5.0 depend on it.
+    const before = await expiries("app/token");
+    const { revision: overwritten } = await put("app/token", "new", "5m");
+    await json("DELETE", "/kv/app/token");
+    const past = await json("GET", `/kv/app/token?revision=${overwritten - 1}`);
+    expect([past.expiresAt, past.ttlMs]).toEqual(before[0].slice(2));
+    await ctl(...undelete, "--yes");
+    const values = (await expiries("app/")).map(([key, value, at]) => [
+      key,
+      value,
+      at !== undefined,
+    ]);
+    expect(values).toEqual([
+      ["deleted", "good", true],
+      ["permanent", "good", false],
+      ["same", "good", true],
+      ["token", "good", true],
+    ]);
+  },
+);

@@ -9,7 +9,7 @@ import { checkSameState } from "../../support/cluster/cluster-checks.ts";
 import type { ClusterMember } from "../../support/cluster/cluster-member.ts";
 import { ClusterProcesses } from "../../support/cluster/cluster-processes.ts";
 import { TEST_MS } from "../../support/limits.ts";
-import { describeLong } from "../../support/long-test.ts";
+import { long } from "../../support/marks.ts";
 import { serverCommand } from "../../support/reference-etcd.ts";
 import { runProgram } from "../../support/run-program.ts";
 
@@ -118,7 +118,7 @@ async function fork(cluster: ClusterProcesses, original: () => Promise<unknown>)
   await start(cluster, copied);
 }
 
-describeLong("diverged members", () => {
+long.describe("diverged members", () => {
   test.concurrent(
     "a corrupt member is not repaired from a history that it has never met",
     async () => {

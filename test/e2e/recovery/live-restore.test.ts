@@ -7,7 +7,7 @@ import { checkSameState } from "../../support/cluster/cluster-checks.ts";
 import { ClusterProcesses } from "../../support/cluster/cluster-processes.ts";
 import { LiveRestore, saveSnapshot, send } from "../../support/cluster/live-restore.ts";
 import { TEST_MS } from "../../support/limits.ts";
-import { concurrentLongTest } from "../../support/long-test.ts";
+import { long } from "../../support/marks.ts";
 import { serverCommand } from "../../support/reference-etcd.ts";
 
 function start(size: number, flags: string[] = []): Promise<ClusterProcesses> {
@@ -91,7 +91,7 @@ test.concurrent(
   TEST_MS,
 );
 
-concurrentLongTest("a member that was down or joins later receives a snapshot", async () => {
+long.test.concurrent("a member that was down or joins later receives a snapshot", async () => {
   await using cluster = await start(3);
   const snapshot = await snapshotAndChange(cluster);
   const [absent] = cluster.othersOf(await cluster.waitForLeader());
@@ -110,7 +110,7 @@ concurrentLongTest("a member that was down or joins later receives a snapshot", 
   }
 });
 
-concurrentLongTest(
+long.test.concurrent(
   "a member that learns of a restore from a snapshot cancels its watches",
   async () => {
     const command = serverCommand("cairn");
@@ -145,7 +145,7 @@ concurrentLongTest(
   },
 );
 
-concurrentLongTest(
+long.test.concurrent(
   "an abandoned or invalid upload changes nothing and leaves no files",
   async () => {
     await using cluster = await start(3);
@@ -166,7 +166,7 @@ concurrentLongTest(
   },
 );
 
-concurrentLongTest("a kept lease expires without a change of leader", async () => {
+long.test.concurrent("a kept lease expires without a change of leader", async () => {
   await using cluster = await start(1, ["--in-memory"]);
   await put(cluster, "leased", "v", "?ttl=5s");
   await restore(cluster, await snapshotAndChange(cluster), "&keep-leases");
@@ -174,7 +174,7 @@ concurrentLongTest("a kept lease expires without a change of leader", async () =
   await cluster.wait("the expiry", async () => (await get(cluster, "leased")) === null);
 });
 
-concurrentLongTest("a lock waiter whose key is dropped does not get the lock", async () => {
+long.test.concurrent("a lock waiter whose key is dropped does not get the lock", async () => {
   await using cluster = await start(1);
   const snapshot = await snapshotAndChange(cluster);
   const lock = async (ID: number) => {
@@ -194,7 +194,7 @@ concurrentLongTest("a lock waiter whose key is dropped does not get the lock", a
   expect((await waiter).message).toContain("mutex: session is expired");
 });
 
-concurrentLongTest(
+long.test.concurrent(
   "--await-restore rejects keys until the restore, and not after a restart",
   async () => {
     await using source = await start(1);
@@ -209,7 +209,7 @@ concurrentLongTest(
   },
 );
 
-concurrentLongTest("a restore from the cluster's own archive is undone by another", async () => {
+long.test.concurrent("a restore from the cluster's own archive is undone by another", async () => {
   const archive = mkdtempSync(join(tmpdir(), "cairn-archive-"));
   try {
     await using cluster = await start(3, [

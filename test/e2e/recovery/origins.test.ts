@@ -1,6 +1,6 @@
 // However a cluster came by its data, a member that joins it after a restart receives all of that data.
 
-import { expect, test } from "bun:test";
+import { expect } from "bun:test";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { method } from "../../conformance/differential/grpc-client.ts";
@@ -9,8 +9,8 @@ import { checkSameState } from "../../support/cluster/cluster-checks.ts";
 import type { ClusterMember } from "../../support/cluster/cluster-member.ts";
 import { ClusterProcesses, quickCluster } from "../../support/cluster/cluster-processes.ts";
 import { TEST_MS } from "../../support/limits.ts";
-import { hasLongTests } from "../../support/long-test.ts";
-import { referenceDirectory, referenceProgram } from "../../support/reference.ts";
+import { hasLongTests, long } from "../../support/marks.ts";
+import { referenceProgram } from "../../support/reference.ts";
 import { releasedProgram } from "../../support/released-program.ts";
 import { runProgram } from "../../support/run-program.ts";
 
@@ -20,7 +20,6 @@ const SERVER = cairnCommand("server");
 const CTL = cairnCommand("ctl");
 const UTIL = cairnCommand("util");
 const released = hasLongTests ? releasedProgram(RELEASE_0_2_0) : null;
-const hasEtcd = referenceDirectory() !== null;
 
 /** Returns the flags of every start, to which an origin may add. */
 const sharedFlags = (cluster: ClusterProcesses) => cluster.options.flags as string[];
@@ -127,7 +126,7 @@ function repair(cluster: ClusterProcesses, member: ClusterMember, part: string):
 const ORIGINS: [
   name: string,
   create: (cluster: ClusterProcesses) => Promise<unknown>,
-  isAvailable?: boolean,
+  ...requirements: string[],
 ][] = [
   ["a bootstrap", (cluster) => bootstrap(cluster, 1)],
   [
@@ -147,7 +146,7 @@ const ORIGINS: [
         await saveSnapshot(cluster, [released, "server"]),
       );
     },
-    released !== null,
+    `commit ${RELEASE_0_2_0}`,
   ],
   [
     "an offline restore of an archive",
@@ -172,7 +171,7 @@ const ORIGINS: [
   [
     "the conversion of etcd's data directories",
     (cluster) => bootstrap(cluster, 2, [referenceProgram("etcd")]).then(() => stop(cluster)),
-    hasEtcd,
+    "etcd",
   ],
   [
     "a restore by etcdutl",
@@ -180,7 +179,7 @@ const ORIGINS: [
       const path = await saveSnapshot(cluster, [referenceProgram("etcd")]);
       await restoreOffline(cluster, referenceProgram("etcdutl"), "snapshot", "restore", path);
     },
-    hasEtcd,
+    "etcd",
   ],
   [
     "a live migration from etcd",
@@ -194,7 +193,7 @@ const ORIGINS: [
       await cluster.forget(etcd);
       follower.command = SERVER;
     },
-    hasEtcd,
+    "etcd",
   ],
   [
     "the wake of a single member",
@@ -268,8 +267,8 @@ async function joinEmptyMember(cluster: ClusterProcesses): Promise<void> {
   await start(cluster, "existing");
 }
 
-for (const [name, create, isAvailable = true] of ORIGINS) {
-  test.concurrent.skipIf(!hasLongTests || !isAvailable)(
+for (const [name, create, ...requirements] of ORIGINS) {
+  long.needs(...requirements).test.concurrent(
     `all members have the same keys after ${name}`,
     async () => {
       const flags = ["--strict-reconfig-check=false", "--unsafe-no-fsync"];

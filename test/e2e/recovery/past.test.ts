@@ -5,9 +5,10 @@ import { mkdtempSync, readdirSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { runOurs } from "../../../src/cli/ctl/testing/reference-program.ts";
-import { cairnCommand, cairnExists } from "../../support/cairn-command.ts";
+import { cairnCommand } from "../../support/cairn-command.ts";
 import { TEST_MS } from "../../support/limits.ts";
-import { describeWithReference, referenceProgram } from "../../support/reference.ts";
+import { needs } from "../../support/marks.ts";
+import { referenceProgram } from "../../support/reference.ts";
 import { type Member, type MemberKind, startMember } from "../../support/reference-etcd.ts";
 import { settle } from "../../support/settle.ts";
 import { until } from "../../support/until.ts";
@@ -50,7 +51,7 @@ const COMMANDS: readonly (readonly string[])[] = [
   ["undelete", "--at=9", "--prefix", "", "--exact"],
 ];
 
-describeWithReference("the past of keys", () => {
+needs("etcd").describe("the past of keys", () => {
   const members: Member[] = [];
 
   afterAll(async () => {
@@ -69,7 +70,7 @@ describeWithReference("the past of keys", () => {
     return found;
   }
 
-  test.skipIf(!cairnExists())(
+  test(
     "reaches beyond a compaction with an archive",
     async () => {
       const directory = mkdtempSync(join(tmpdir(), "cairn-past-"));
@@ -123,7 +124,7 @@ describeWithReference("the past of keys", () => {
     TEST_MS,
   );
 
-  test.skipIf(!cairnExists())(
+  test(
     "comes from the member's own timeline if a restored cluster has the same ID",
     async () => {
       const directory = mkdtempSync(join(tmpdir(), "cairn-past-"));
@@ -175,7 +176,7 @@ describeWithReference("the past of keys", () => {
     TEST_MS,
   );
 
-  test.skipIf(!cairnExists())(
+  test(
     "has no state at a revision that a takeover skipped",
     async () => {
       const directory = mkdtempSync(join(tmpdir(), "cairn-past-"));
@@ -199,7 +200,7 @@ describeWithReference("the past of keys", () => {
     TEST_MS,
   );
 
-  test.skipIf(!cairnExists())(
+  test(
     "is the same by revision",
     async () => {
       const [theirs, ours] = await Promise.all([outputs("etcd"), outputs("cairn")]);

@@ -3,7 +3,7 @@ import { afterAll, expect } from "bun:test";
 import { rmSync } from "node:fs";
 import { cairnCommand } from "../../support/cairn-command.ts";
 import { CTL_TIMEOUTS, WAIT_MS } from "../../support/limits.ts";
-import { describeLongWithReference, longTest } from "../../support/long-test.ts";
+import { long } from "../../support/marks.ts";
 import { referenceProgram } from "../../support/reference.ts";
 import { type Member, type MemberKind, startMember } from "../../support/reference-etcd.ts";
 import { runProgram } from "../../support/run-program.ts";
@@ -64,7 +64,7 @@ class Store {
   }
 }
 
-longTest("the term does not fall in a live restore, or in a start from the archive", async () => {
+long.test("the term does not fall in a live restore, or in a start from the archive", async () => {
   await using store = new Store();
   const snapshot = `${store.directory}/snapshot.db`;
   store.flags.push(`--archive=file://${store.directory}/archive`);
@@ -82,7 +82,7 @@ longTest("the term does not fall in a live restore, or in a start from the archi
   await store.expectTermKept();
 });
 
-longTest("the term does not fall in rollbacks, or on the return to a timeline", async () => {
+long.test("the term does not fall in rollbacks, or on the return to a timeline", async () => {
   await using store = new Store();
   const archive = `file://${store.directory}/archive`;
   store.flags.push(`--archive=${archive}`);
@@ -104,8 +104,8 @@ longTest("the term does not fall in rollbacks, or on the return to a timeline", 
   }
 });
 
-describeLongWithReference("the term", () => {
-  longTest("does not fall in a migration in place, or in the export back to etcd", async () => {
+long.needs("etcd").describe("the term", () => {
+  long.test("does not fall in a migration in place, or in the export back to etcd", async () => {
     await using store = new Store();
     await store.start("etcd");
     await store.raiseTerm();
@@ -120,7 +120,7 @@ describeLongWithReference("the term", () => {
     await store.expectTermKept();
   });
 
-  longTest(
+  long.test(
     "starts over in an offline restore as in etcd, with a new ID for a new token",
     async () => {
       await using store = new Store();

@@ -10,7 +10,7 @@ import { checkSameState } from "../../support/cluster/cluster-checks.ts";
 import type { ClusterMember } from "../../support/cluster/cluster-member.ts";
 import { ClusterProcesses } from "../../support/cluster/cluster-processes.ts";
 import { TEST_MS } from "../../support/limits.ts";
-import { describeLong } from "../../support/long-test.ts";
+import { long } from "../../support/marks.ts";
 import { serverCommand } from "../../support/reference-etcd.ts";
 import { runProgram } from "../../support/run-program.ts";
 
@@ -96,7 +96,7 @@ async function startsWithAllData(member: ClusterMember): Promise<void> {
   expect(await checkSameState(cluster)).toEqual([]);
 }
 
-describeLong("cairn util repair", () => {
+long.describe("cairn util repair", () => {
   beforeAll(async () => {
     cluster = await ClusterProcesses.start({
       command: serverCommand("cairn"),

@@ -10,10 +10,10 @@ import { BunDisk } from "../../../src/io/bun/index.ts";
 import { GrpcClient, method } from "../../conformance/differential/grpc-client.ts";
 import type { JsonObject } from "../../conformance/differential/plain.ts";
 import { okOf } from "../../conformance/differential/side.ts";
-import { cairnCommand, cairnExists } from "../../support/cairn-command.ts";
+import { cairnCommand } from "../../support/cairn-command.ts";
 import { fill, filledRevisions, visible } from "../../support/filled-store.ts";
 import { CTL_TIMEOUTS, TEST_MS } from "../../support/limits.ts";
-import { describeLongWithReference } from "../../support/long-test.ts";
+import { long } from "../../support/marks.ts";
 import { referenceProgram, repositoryDirectory } from "../../support/reference.ts";
 import {
   freePort,
@@ -39,7 +39,7 @@ function alarmsIn(path: string): number {
   return count;
 }
 
-describeLongWithReference("snapshots restored by cairn", () => {
+long.needs("etcd").describe("snapshots restored by cairn", () => {
   let directory = "";
   const members: Member[] = [];
   beforeAll(() => {
@@ -87,7 +87,7 @@ describeLongWithReference("snapshots restored by cairn", () => {
     run([...program, "snapshot", "restore", file, "--data-dir", data, ...flags]);
   }
 
-  describe.skipIf(!cairnExists())("are as they were", () => {
+  describe("are as they were", () => {
     for (const kind of ["etcd", "cairn"] as const) {
       test(
         `one member, from ${kind}`,

@@ -23,7 +23,7 @@ import type { ClusterMember } from "../../support/cluster/cluster-member.ts";
 import { ClusterProcesses } from "../../support/cluster/cluster-processes.ts";
 import { freePort } from "../../support/cluster/ports.ts";
 import { TEST_MS } from "../../support/limits.ts";
-import { concurrentLongTest, describeLong } from "../../support/long-test.ts";
+import { long, needs } from "../../support/marks.ts";
 import { serverCommand } from "../../support/reference-etcd.ts";
 import { runProgram } from "../../support/run-program.ts";
 import { newDirectory, removeServerDirectories } from "../../support/server-process.ts";
@@ -107,7 +107,7 @@ async function follower(cluster: ClusterProcesses): Promise<ClusterMember> {
   return cluster.othersOf(await cluster.waitForLeader())[0]!;
 }
 
-concurrentLongTest(
+long.test.concurrent(
   "a member with a flipped bit is repaired after the scrub has found it, while writes continue",
   async () => {
     await using cluster = await start(3, [FAST_SCRUB]);
@@ -127,9 +127,9 @@ concurrentLongTest(
   TEST_MS,
 );
 
-describeLong("a member with a flipped bit", () => {
+long.describe("a member with a flipped bit", () => {
   // Windows cannot replace a file that another process has open.
-  test.concurrent.skipIf(process.platform === "win32")(
+  needs("POSIX").test.concurrent(
     "keeps the data directory and the log locked during the repair",
     async () => {
       await using cluster = await start(3, [FAST_SCRUB]);
@@ -460,7 +460,7 @@ describeLong("a member with a flipped bit", () => {
   );
 });
 
-describeLong("a member that no peer can repair", () => {
+long.describe("a member that no peer can repair", () => {
   /** Starts a cluster, and waits until its archive has the balance. */
   function startArchived(
     size: number,

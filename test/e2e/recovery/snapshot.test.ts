@@ -7,10 +7,9 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { GrpcClient, method } from "../../conformance/differential/grpc-client.ts";
 import { okOf } from "../../conformance/differential/side.ts";
-import { cairnExists } from "../../support/cairn-command.ts";
 import { fill, filledRevisions as revisions, visible } from "../../support/filled-store.ts";
 import { TEST_MS } from "../../support/limits.ts";
-import { describeLongWithReference } from "../../support/long-test.ts";
+import { long } from "../../support/marks.ts";
 import { referenceProgram } from "../../support/reference.ts";
 import { freePort, type Member, startMember } from "../../support/reference-etcd.ts";
 
@@ -22,7 +21,7 @@ function run(program: "etcdctl" | "etcdutl", ...args: string[]): string {
   return done.stdout.toString();
 }
 
-describeLongWithReference("snapshot from cairn to etcd", () => {
+long.needs("etcd").describe("snapshot from cairn to etcd", () => {
   let directory = "";
   const members: Member[] = [];
   beforeAll(() => {
@@ -33,7 +32,7 @@ describeLongWithReference("snapshot from cairn to etcd", () => {
     rmSync(directory, { recursive: true, force: true });
   });
 
-  describe.skipIf(!cairnExists())("restored", () => {
+  describe("restored", () => {
     test(
       "etcdutl finds it whole, etcd serves the same",
       async () => {

@@ -11,7 +11,8 @@ import type { JsonObject } from "../../conformance/differential/plain.ts";
 import { okOf, Side } from "../../conformance/differential/side.ts";
 import { cairnCommand } from "../../support/cairn-command.ts";
 import { CTL_TIMEOUTS, TEST_MS } from "../../support/limits.ts";
-import { describeWithReference, referenceProgram } from "../../support/reference.ts";
+import { needs } from "../../support/marks.ts";
+import { referenceProgram } from "../../support/reference.ts";
 import {
   freePort,
   type Member,
@@ -65,7 +66,7 @@ async function seenIn(endpoint: string): Promise<JsonObject> {
   return seen;
 }
 
-describeWithReference("users and roles in snapshots", () => {
+needs("etcd").describe("users and roles in snapshots", () => {
   const directory = mkdtempSync(join(tmpdir(), "cairn-users-"));
   const members: Member[] = [];
   afterAll(async () => {

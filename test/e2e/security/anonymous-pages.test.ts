@@ -6,7 +6,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { cairnCommand } from "../../support/cairn-command.ts";
 import { TEST_MS } from "../../support/limits.ts";
-import { describeLong } from "../../support/long-test.ts";
+import { long } from "../../support/marks.ts";
 import { freePort, type Member, spawnMember, startMember } from "../../support/reference-etcd.ts";
 import { until } from "../../support/until.ts";
 import { MeasuredMember } from "../bounds/measured-member.ts";
@@ -58,7 +58,7 @@ async function login(name: string) {
   return { authorization: token };
 }
 
-describeLong("without a login", () => {
+long.describe("without a login", () => {
   beforeAll(async () => {
     directory = mkdtempSync(join(tmpdir(), "cairn-test-anonymous-"));
     const metricsPort = await freePort();

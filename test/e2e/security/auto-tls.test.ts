@@ -4,7 +4,8 @@ import { afterAll, expect, test } from "bun:test";
 import { readdirSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { TEST_MS, WAIT_MS } from "../../support/limits.ts";
-import { describeWithReference, referenceProgram } from "../../support/reference.ts";
+import { needs } from "../../support/marks.ts";
+import { referenceProgram } from "../../support/reference.ts";
 import { freePort } from "../../support/reference-etcd.ts";
 import { runProgram } from "../../support/run-program.ts";
 import {
@@ -29,7 +30,7 @@ async function control(endpoint: string, ...args: string[]) {
   return await runProgram({ cmd, cwd: newDirectory(), environment: {}, limitMs: WAIT_MS });
 }
 
-describeWithReference("self-signed certificates", () => {
+needs("etcd").describe("self-signed certificates", () => {
   test(
     "three members talk to each other and to clients",
     async () => {

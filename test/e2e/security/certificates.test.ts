@@ -10,7 +10,7 @@ import {
   makeAuthority,
 } from "../../support/certificates.ts";
 import { TEST_MS } from "../../support/limits.ts";
-import { describeWithReference } from "../../support/reference.ts";
+import { needs } from "../../support/marks.ts";
 import { type Member, startMember } from "../../support/reference-etcd.ts";
 import { until } from "../../support/until.ts";
 
@@ -54,7 +54,7 @@ const kinds: readonly Kind[] = [
   },
 ];
 
-describeWithReference("client certificates", () => {
+needs("etcd").describe("client certificates", () => {
   const directory = new CertificateDirectory();
   const members: Member[] = [];
   let authority: Authority;

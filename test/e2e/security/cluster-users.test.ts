@@ -5,13 +5,13 @@ import { textOf } from "../../conformance/differential/auth-users.ts";
 import { GrpcClient, method } from "../../conformance/differential/grpc-client.ts";
 import type { JsonObject } from "../../conformance/differential/plain.ts";
 import { okOf } from "../../conformance/differential/side.ts";
-import { cairnCommand, cairnExists } from "../../support/cairn-command.ts";
+import { cairnCommand } from "../../support/cairn-command.ts";
 import { ClusterProcesses } from "../../support/cluster/cluster-processes.ts";
 import { TEST_MS } from "../../support/limits.ts";
 
 const LOGINS = 50;
 
-describe.skipIf(!cairnExists())("users of a cluster", () => {
+describe("users of a cluster", () => {
   let cluster: ClusterProcesses;
   let clients: GrpcClient[] = [];
 

@@ -2,7 +2,7 @@
 
 import { expect } from "bun:test";
 import { CertificateDirectory, makeAuthority } from "../../support/certificates.ts";
-import { longTest } from "../../support/long-test.ts";
+import { long } from "../../support/marks.ts";
 import { startMember } from "../../support/reference-etcd.ts";
 
 /** A name that is valid for a key, a lock and a restore. */
@@ -60,7 +60,7 @@ async function operationsOf(send) {
 }
 
 for (const tokens of ["simple", "jwt"]) {
-  longTest(`with ${tokens} tokens, every operation follows changes of its user`, async () => {
+  long.test(`with ${tokens} tokens, every operation follows changes of its user`, async () => {
     const files = new CertificateDirectory();
     const authority = await makeAuthority();
     const tlsOf = async (name) => ({ ca: authority.cert, ...(await authority.issue(name)) });

@@ -7,7 +7,7 @@ import { connect } from "node:tls";
 import { CertificateDirectory, type Leaf, makeAuthority } from "../../support/certificates.ts";
 import { envelope, rangeMessage, rawCall } from "../../support/grpc-fixture.ts";
 import { TEST_MS, WAIT_MS } from "../../support/limits.ts";
-import { longTest } from "../../support/long-test.ts";
+import { long } from "../../support/marks.ts";
 import { type Member, startMember } from "../../support/reference-etcd.ts";
 import { until } from "../../support/until.ts";
 
@@ -23,7 +23,7 @@ afterAll(async () => {
   directory.remove();
 });
 
-longTest(
+long.test(
   "certificate, key and authorities are rotated under load without a failed request",
   async () => {
     const [old, next] = [await makeAuthority("old"), await makeAuthority("next")];

@@ -1,7 +1,8 @@
-import { afterAll, expect, test } from "bun:test";
+import { afterAll, expect } from "bun:test";
 import { cairnBinary, cairnCommand } from "../../support/cairn-command.ts";
 import { CertificateDirectory, makeAuthority } from "../../support/certificates.ts";
 import { WAIT_MS } from "../../support/limits.ts";
+import { needs } from "../../support/marks.ts";
 import { freePort } from "../../support/reference-etcd.ts";
 import { runProgram } from "../../support/run-program.ts";
 import { memberFlags, removeServerDirectories, start } from "../../support/server-process.ts";
@@ -14,7 +15,7 @@ afterAll(() => {
 });
 
 // The behavior is an option of the executable, which a run from the sources lacks.
-test.skipIf(cairnBinary() === null)(
+needs({ "the executable": cairnBinary() !== null }).test(
   "the system's authorities are trusted unless a CA file is given",
   async () => {
     const [company, other] = [await makeAuthority("company"), await makeAuthority("other")];

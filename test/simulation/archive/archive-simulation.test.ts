@@ -1,14 +1,16 @@
 // A few seeds of the archive simulation. For many more: bun test/simulation/archive/main.ts --seeds 10000
 
-import { expect, test } from "bun:test";
+import { expect } from "bun:test";
 import { forEachSeed } from "../../../src/io/testing/test-seed.ts";
-import { hasLongTests, longTest } from "../../support/long-test.ts";
+import { long } from "../../support/marks.ts";
 import { runArchiveSeed } from "./run.ts";
 import { expectNoViolation } from "./stage-run.ts";
 
-const RUNS = hasLongTests ? 32 : 2;
+const { test } = long;
 
-longTest("a seed of the archive simulation gives the same trace every time", () => {
+const RUNS = 32;
+
+test("a seed of the archive simulation gives the same trace every time", () => {
   const [first, , second] = [7, 8, 7].map((seed) => runArchiveSeed({ seed }).trace);
   expect(first!.lineCount).toBeGreaterThan(100);
   expect(second!.hash()).toBe(first!.hash());

@@ -1,10 +1,13 @@
 // Scripted runs in which wall clocks are wrong. A restore by time must return the right state, or say that it cannot
 // know it. `mutants.ts` has the change of the source that makes each of these tests fail.
 
-import { expect, test } from "bun:test";
+import { expect } from "bun:test";
 import { findEnd } from "../../../src/archive/index.ts";
+import { long } from "../../support/marks.ts";
 import { runScenario } from "./scenario.ts";
 import { DAY_MS, HOUR_MS } from "./stage.ts";
+
+const { test } = long;
 
 test("a timeline that began under a slow clock is not used for earlier times", () =>
   runScenario("backup", async (run) => {

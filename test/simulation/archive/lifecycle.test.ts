@@ -1,14 +1,17 @@
 // Scripted runs in which members start, stop and replace each other at awkward times. `mutants.ts` has the change of
 // the source that makes each of these tests fail.
 
-import { expect, test } from "bun:test";
+import { expect } from "bun:test";
 import { findEnd, readCurrent } from "../../../src/archive/index.ts";
 import { runSteps } from "../../../src/base/budget.ts";
 import { LogReader } from "../../../src/wal/index.ts";
+import { long } from "../../support/marks.ts";
 import { ClientCall } from "../client-call.ts";
 import { DATA_DIRECTORY } from "../supervised-member.ts";
 import { runScenario } from "./scenario.ts";
 import { DAY_MS, HOUR_MS } from "./stage.ts";
+
+const { test } = long;
 
 test("a cloned disk whose log has diverged is restored", () =>
   runScenario("backup", async (run) => {

@@ -1,11 +1,14 @@
 // Scripted runs with instances in memory that replace each other. `mutants.ts` has changes that make these tests fail.
 
-import { expect, test } from "bun:test";
+import { expect } from "bun:test";
+import { long } from "../../support/marks.ts";
 import { CLIENT_CONTEXT } from "../client-call.ts";
 import type { Instance } from "./instance.ts";
 import type { Mode } from "./profile.ts";
 import { runScenario, type Scenario } from "./scenario.ts";
 import { MINUTE_MS } from "./stage.ts";
+
+const { test } = long;
 
 type Script = (run: Scenario, old: Instance, successor: Instance) => Promise<void>;
 

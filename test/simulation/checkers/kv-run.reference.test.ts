@@ -10,8 +10,7 @@ import {
   kvRequest,
   kvResponse,
 } from "../../support/cluster/kv-wire.ts";
-import { longTest } from "../../support/long-test.ts";
-import { describeWithReference } from "../../support/reference.ts";
+import { long, needs } from "../../support/marks.ts";
 import { type Member, startMember } from "../../support/reference-etcd.ts";
 import { emptyStore, matches } from "./kv-model.ts";
 import type { KvRequest, KvResponse } from "./kv-operations.ts";
@@ -19,7 +18,7 @@ import { runRequest } from "./kv-run.ts";
 import { withBigints } from "./revision-checks.ts";
 import { sampleRun } from "./sample-run.ts";
 
-describeWithReference("the model and the real etcd", () => {
+needs("etcd").describe("the model and the real etcd", () => {
   let member: Member;
   let client: GrpcClient;
   beforeAll(async () => {
@@ -39,7 +38,7 @@ describeWithReference("the model and the real etcd", () => {
     return known;
   }
 
-  longTest("runRequest answers the requests of a random run as etcd does", async () => {
+  long.test("runRequest answers the requests of a random run as etcd does", async () => {
     const { entries } = sampleRun({ seed: 7, operations: 500, lost: 0 });
     const counts = new Map<string, number>();
     let state = emptyStore;

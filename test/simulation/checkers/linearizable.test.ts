@@ -4,7 +4,7 @@ import { expect, test } from "bun:test";
 import fc from "fast-check";
 import { SeededRandom } from "../../../src/io/testing/seeded-random.ts";
 import { runs } from "../../../src/io/testing/test-seed.ts";
-import { longTest } from "../../support/long-test.ts";
+import { long } from "../../support/marks.ts";
 import type { HistoryEntry, Model, Outcome } from "./history.ts";
 import { checkLinearizable, type SearchBounds } from "./linearizable.ts";
 import { isLinearizableByForce, isLinearization } from "./linearization.ts";
@@ -179,7 +179,7 @@ const counterEntries = fc.array(
   { minLength: 2, maxLength: 5 },
 );
 
-longTest("checkLinearizable compares configurations exactly where all hashes collide", () => {
+long.test("checkLinearizable compares configurations exactly where all hashes collide", () => {
   const bounds = { stepsMax: 100_000, hashMask: 0 };
   const { counts, check } = agreementOn(registerModel, bounds);
   fc.assert(fc.property(histories(kinds), check), { numRuns: runs(10_000) });

@@ -1,6 +1,6 @@
 // A few runs of the disk simulation. For many more: npm run sim:disk -- --seeds 10000
 
-import { expect, test } from "bun:test";
+import { expect } from "bun:test";
 import { utf8 } from "../../../src/base/bytes.ts";
 import { hasInvalidMeta } from "../../../src/bbolt/index.ts";
 import { storedRuns } from "../../../src/bbolt/testing/edit-pages.ts";
@@ -9,10 +9,13 @@ import { forEachSeed, runs, testSeed } from "../../../src/io/testing/test-seed.t
 import { sampleOf } from "../../../src/server/wiring/member-sample.ts";
 import { Membership } from "../../../src/state/cluster/index.ts";
 import { removeFile } from "../../../src/storage/layout/json-file.ts";
+import { long } from "../../support/marks.ts";
 import { expectNoViolation } from "../archive/stage-run.ts";
 import { FAULT_KINDS, PAGE_BYTES, PATHS } from "./bad-disk.ts";
 import { missingCounts, runDiskSeed, type Scenario } from "./run.ts";
 import { findSource } from "./sources.ts";
+
+const { test } = long;
 
 const SEEDS_MAX = 100;
 

@@ -1,16 +1,15 @@
-import { expect, test } from "bun:test";
-import { hasLongTests } from "../../support/long-test.ts";
+import { expect } from "bun:test";
+import { long } from "../../support/marks.ts";
 import { explore, play } from "./explore.ts";
 import { MODELS } from "./models.ts";
 
+const { test } = long;
+
 // The variants with one founder run only with the long tests.
-test.each(MODELS.filter(({ name }) => hasLongTests || !name.includes("one founder")))(
+test.each(MODELS)(
   "every interleaving is safe and ends with a cluster that serves: $name",
   (each) => {
-    const { counterexample, counts } = explore(
-      each.model,
-      hasLongTests ? each.fullDepth : each.depth,
-    );
+    const { counterexample, counts } = explore(each.model, each.fullDepth);
     expect(counterexample).toBeNull();
     expect(each.outcomes.filter((outcome) => !counts.has(outcome))).toEqual([]);
   },

@@ -1,4 +1,4 @@
-/** The models, each with the depth of `npm test` and the depth of the full suite. */
+/** The models, each with the depth to which the tests explore it. */
 import { clusterModel } from "./cluster/model.ts";
 import type { Settings } from "./cluster/state.ts";
 import { singleMemberModel } from "./single-member.ts";
@@ -49,7 +49,7 @@ const UNSETTLED = {
 };
 
 const PLANS = ["found", "join", "restart", "restore", "reject"].map((kind) => `plan: ${kind}`);
-/** Situations that a model of a cluster must reach even at its lower depth, by the setting that they need. */
+/** Situations that a model of a cluster must reach, by the setting that they need. */
 const OUTCOMES = {
   any: [
     "recovery: detach",
@@ -75,8 +75,8 @@ const OUTCOMES = {
   ],
 };
 
-function single(name: string, model: ReturnType<typeof singleMemberModel>, depth: number) {
-  return { name: `single member, ${name}`, model, depth, fullDepth: depth + 3, outcomes: PLANS };
+function single(name: string, model: ReturnType<typeof singleMemberModel>, fullDepth: number) {
+  return { name: `single member, ${name}`, model, fullDepth, outcomes: PLANS };
 }
 
 function cluster(settings: Settings, origins: Record<string, string>, ...more: string[]) {
@@ -91,16 +91,16 @@ function cluster(settings: Settings, origins: Record<string, string>, ...more: s
     ...(hasArchive && isSelfManaged ? OUTCOMES.both : []),
     ...more,
   ];
-  return { name, model: clusterModel(settings, origins), depth: 2, fullDepth: 3, outcomes };
+  return { name, model: clusterModel(settings, origins), fullDepth: 3, outcomes };
 }
 
 const MANUAL = { isSelfManaged: false, hasArchive: false, founderCount: 3 };
 const MANAGED = { ...MANUAL, isSelfManaged: true };
 
 export const MODELS = [
-  single("synced", singleMemberModel(true), 3),
-  single("backup", singleMemberModel(false), 3),
-  single("no takeovers", singleMemberModel(false, false), 2),
+  single("synced", singleMemberModel(true), 6),
+  single("backup", singleMemberModel(false), 6),
+  single("no takeovers", singleMemberModel(false, false), 5),
   cluster(MANUAL, RECOVERED),
   cluster({ ...MANUAL, hasArchive: true }, { ...DIVERGED, ...unchecked("write on m0") }),
   cluster(MANAGED, UNSETTLED, "watch: gives way to an earlier recovery"),

@@ -11,7 +11,7 @@ import { testSeed } from "../../../src/io/testing/test-seed.ts";
 import { compareLogs } from "../../../src/self-managed/index.ts";
 import { CommandKind, openReplicatedState } from "../../../src/state/machine/index.ts";
 import { readEntries } from "../../../src/wal/index.ts";
-import { describeLongWithReference, longTest } from "../../support/long-test.ts";
+import { long } from "../../support/marks.ts";
 import { probe } from "../../support/member-process.ts";
 import { freePort, spawnMember } from "../../support/reference-etcd.ts";
 import { copyDirectory } from "../archive/disks.ts";
@@ -79,12 +79,12 @@ test("the workload has every kind of command", () => {
   expect(Object.keys(requestMakers())).toEqual(Object.keys(CommandKind));
 });
 
-describeLongWithReference("exported members agree under etcd", () => {
+long.needs("etcd").describe("exported members agree under etcd", () => {
   const totals = {};
   afterAll(() => console.log(totals));
 
   for (let seed = testSeed; seed < testSeed + STOP_COUNT; seed++) {
-    longTest(`CAIRN_SEED=${seed}`, async () => {
+    long.test(`CAIRN_SEED=${seed}`, async () => {
       const root = mkdtempSync(`${tmpdir()}/cairn-export-`);
       const ports = [];
       while (ports.length < 3) ports.push({ client: await freePort(), peer: await freePort() });

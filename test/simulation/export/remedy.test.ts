@@ -5,7 +5,7 @@ import { memberPaths } from "../../../src/base/member-paths.ts";
 import { FaultDisk } from "../../../src/io/testing/fault-disk.ts";
 import { testSeed } from "../../../src/io/testing/test-seed.ts";
 import { exportMember } from "../../../src/storage/offline/export/export-member.ts";
-import { longTest } from "../../support/long-test.ts";
+import { long } from "../../support/marks.ts";
 import { copyDirectory, withSmallFiles } from "../archive/disks.ts";
 import { expectNoViolation, runOnStage } from "../archive/stage-run.ts";
 import { restoreLive } from "../lifecycle/live-restore.ts";
@@ -19,7 +19,7 @@ function copyOf(disk) {
 }
 
 for (const cause of ["is a restore", "installing a snapshot"]) {
-  longTest(`the remedy works after the error "${cause}"`, async () => {
+  long.test(`the remedy works after the error "${cause}"`, async () => {
     const script = async (stage) => {
       const cluster = new Cluster(stage, {});
       const { clock } = cluster;

@@ -1,9 +1,12 @@
 // A few runs of the combined simulation. For many more: npm run sim:lifecycle -- --seeds 10000
 
-import { expect, test } from "bun:test";
+import { expect } from "bun:test";
 import { forEachSeed, runs, testSeed } from "../../../src/io/testing/test-seed.ts";
+import { long } from "../../support/marks.ts";
 import { expectNoViolation } from "../archive/stage-run.ts";
 import { runLifecycleSeed } from "./run.ts";
+
+const { test } = long;
 
 test("a restored state survives a repair and a sleep", () => {
   const run = runLifecycleSeed({ seed: testSeed, focus: "archive" }, [

@@ -1,11 +1,14 @@
 // Starts of a member without the archive that claims to have all of its writes.
 
-import { expect, test } from "bun:test";
+import { expect } from "bun:test";
 import { testSeed } from "../../../src/io/testing/test-seed.ts";
 import { readStopFile, writeStopFile } from "../../../src/member/archive/stop-file.ts";
+import { long } from "../../support/marks.ts";
 import { expectNoViolation, runOnStage } from "../archive/stage-run.ts";
 import { Cluster } from "../origins/cluster.ts";
 import { DATA_DIRECTORY } from "../supervised-member.ts";
+
+const { test } = long;
 
 const MANAGED = { "self-managed": true };
 const omitArchive = ({ flags }) => Object.assign(flags, { archive: "" });

@@ -1,17 +1,20 @@
 // Quorum recoveries on a member whose view of the archive is unusual, which random rounds do not produce.
 
-import { expect, test } from "bun:test";
+import { expect } from "bun:test";
 import { retireTimeline } from "../../../src/archive/catalog/current-timeline.ts";
 import { beginEpoch, endOfTimeline, wakeToken } from "../../../src/archive/index.ts";
 import { RECOVERY_REJECTED } from "../../../src/base/member-paths.ts";
 import { testSeed } from "../../../src/io/testing/test-seed.ts";
 import { writeEpoch } from "../../../src/member/archive/epoch-file.ts";
+import { long } from "../../support/marks.ts";
 import { Bucket } from "../archive/bucket.ts";
 import type { Stage } from "../archive/stage.ts";
 import { expectNoViolation, runOnStage } from "../archive/stage-run.ts";
 import { type Machine, Site } from "../managed/site.ts";
 import { DATA_DIRECTORY } from "../supervised-member.ts";
 import { History } from "./history.ts";
+
+const { test } = long;
 
 const MEMBER_DIRECTORY = `${DATA_DIRECTORY}/member`;
 const WAIT_MS = 30_000;

@@ -1,6 +1,6 @@
 // A sample of the enumeration, and the situations that it does not contain. main.ts runs all of it.
 import { expect } from "bun:test";
-import { longTest } from "../../support/long-test.ts";
+import { long } from "../../support/marks.ts";
 import { casesOf, runCase, SMALL_BYTES } from "./cases.ts";
 import { judge, successesOf } from "./checker.ts";
 import { LinkedCluster } from "./linked-cluster.ts";
@@ -12,7 +12,7 @@ const everywhere = (size, state) => patternOf(size, () => state);
 const around = (member, state) => patternOf(3, (...ends) => (ends.includes(member) ? state : "."));
 
 for (const [family, count] of Object.entries(SAMPLE)) {
-  longTest(`a sample of the family "${family}" has no violation`, () => {
+  long.test(`a sample of the family "${family}" has no violation`, () => {
     for (const each of casesOf(family, 1).slice(0, count))
       expect(judge(each).violations, JSON.stringify(each)).toEqual([]);
   });
@@ -23,7 +23,7 @@ const FAULTS_OF_THE_OLD_RULE = {
   "no group is served": { pattern: betweenSites("00111", ["mm"]), load: "large", clients: upTo(5) },
 };
 for (const [violation, situation] of Object.entries(FAULTS_OF_THE_OLD_RULE)) {
-  longTest(`the checker finds that ${violation} under the old rule only`, () => {
+  long.test(`the checker finds that ${violation} under the old rule only`, () => {
     const given = { ...NETWORK, ...situation, narrowRate: 4 };
     expect(judge({ ...given, oldMembers: upTo(given.pattern.length) }).violations).toContain(
       violation,
@@ -45,7 +45,7 @@ const failingSince = ({ writes }, seconds) => [
   ...new Set(writes.filter(({ ok, start }) => !ok && start > seconds).map(({ member }) => member)),
 ];
 
-longTest(
+long.test(
   "a leader behind a wrong MTU leaves after about a request timeout, also the next one",
   () => {
     const cluster = started(around(0, "m"), 4000);
@@ -58,7 +58,7 @@ longTest(
   },
 );
 
-longTest("links that carry their load are never probed, however slow they are", () => {
+long.test("links that carry their load are never probed, however slow they are", () => {
   for (const state of [".", "n"]) {
     const cluster = started(around(0, state), 0);
     cluster.keepPutting(0, 100_000);
@@ -67,7 +67,7 @@ longTest("links that carry their load are never probed, however slow they are", 
   }
 });
 
-longTest("an overload of equal links causes no election, and no probe of the leader", () => {
+long.test("an overload of equal links causes no election, and no probe of the leader", () => {
   const [cluster, old] = [[], upTo(3)].map((oldMembers) => {
     const each = started(everywhere(3, "n"), 0, { oldMembers, sharesUplink: true });
     each.keepPutting(0, SMALL_BYTES);
@@ -80,7 +80,7 @@ longTest("an overload of equal links causes no election, and no probe of the lea
   expect(successesOf(cluster)).toBeGreaterThan(0.9 * successesOf(old));
 });
 
-longTest(
+long.test(
   "tests back off during a follower's fault, but a fault of the leader is tested at once",
   () => {
     const cluster = started(betweenSites("00001", ["xx"]), 4000);
@@ -93,7 +93,7 @@ longTest(
   },
 );
 
-longTest("probes do not break the TLS connections that still carry small writes", () => {
+long.test("probes do not break the TLS connections that still carry small writes", () => {
   const cluster = started(everywhere(3, "m"), SMALL_BYTES, { hasTls: true });
   cluster.after(1, () => cluster.put(1, 4000));
   cluster.run(40);
@@ -101,7 +101,7 @@ longTest("probes do not break the TLS connections that still carry small writes"
   expect([cluster.elections, failingSince(cluster, 0)]).toEqual([[], [1]]);
 });
 
-longTest("after many elections, a wrong MTU still passes small writes and renewals", () => {
+long.test("after many elections, a wrong MTU still passes small writes and renewals", () => {
   for (const size of [2, 3]) {
     for (const hasTls of [false, true]) {
       const cluster = started(everywhere(size, "m"), SMALL_BYTES, { hasTls, hasManyTerms: true });
@@ -114,14 +114,14 @@ longTest("after many elections, a wrong MTU still passes small writes and renewa
   expect(cluster.leases()).toEqual({ abandoned: false, renewed: [true, true, true] });
 });
 
-longTest("an entry that no link carries is discarded, so that small writes continue", () => {
+long.test("an entry that no link carries is discarded, so that small writes continue", () => {
   const cluster = started(everywhere(3, "m"), SMALL_BYTES);
   cluster.after(1, () => cluster.put(0, 4000));
   cluster.run(40);
   expect([cluster.elections.length, failingSince(cluster, 12)]).toEqual([1, []]);
 });
 
-longTest("the small site yields even if the successor is never asked to campaign", () => {
+long.test("the small site yields even if the successor is never asked to campaign", () => {
   const firstLeaders = ["mm", "nn", "m.", "n."].flatMap((link) =>
     [1, 2, 3].map((seed) => {
       const cluster = started(betweenSites("00111", [link]), 20_000, { seed, narrowRate: 4 });
@@ -134,7 +134,7 @@ longTest("the small site yields even if the successor is never asked to campaign
   expect(firstLeaders.filter((each) => !/[234]$/.test(each))).toEqual([]);
 });
 
-longTest("followers that pause in turns cause no election", () => {
+long.test("followers that pause in turns cause no election", () => {
   const cluster = started(everywhere(3, "."), 4000);
   for (const turn of upTo(6)) {
     const { process } = cluster.hosts[1 + (turn % 2)];
@@ -145,7 +145,7 @@ longTest("followers that pause in turns cause no election", () => {
   expect(cluster.elections).toEqual([]);
 });
 
-longTest(
+long.test(
   "an old leader resigns beside new followers, and a new one stays beside an old one",
   () => {
     const outcomes = [[0], [0, 1], [1]].map((oldMembers) => {
@@ -157,7 +157,7 @@ longTest(
   },
 );
 
-longTest("the reports of a test do not fill the leader's only narrow link", () => {
+long.test("the reports of a test do not fill the leader's only narrow link", () => {
   const network = { roundTripMs: 80, narrowRate: 4, hasTls: true, seed: 42507782 };
   const given = { ...network, pattern: [".mn", "..n", "..."], load: "busy", clients: [0] };
   expect(runCase(given).elections).toMatchObject([{ leader: 2 }]);

@@ -1,12 +1,14 @@
 // A few seeds of the simulation of self-managed clusters. For many more: npm run sim:managed -- --seeds 10000
 
-import { expect, test } from "bun:test";
+import { expect } from "bun:test";
 import { forEachSeed, runs, testSeed } from "../../../src/io/testing/test-seed.ts";
-import { longTest } from "../../support/long-test.ts";
+import { long } from "../../support/marks.ts";
 import { expectNoViolation } from "../archive/stage-run.ts";
 import { runManagedSeed } from "./run.ts";
 
-longTest("a seed of the self-managed simulation gives the same trace every time", () => {
+const { test } = long;
+
+test("a seed of the self-managed simulation gives the same trace every time", () => {
   const [first, second] = [7, 7].map((seed) => runManagedSeed({ seed }).trace);
   expect(first!.lineCount).toBeGreaterThan(100);
   expect(second!.hash()).toBe(first!.hash());
@@ -79,6 +81,6 @@ test.each([
   expectNoViolation(runManagedSeed({ seed: testSeed, focus }, action));
 });
 
-longTest("a sole voter that stops during a membership change records its clean stop", () => {
+test("a sole voter that stops during a membership change records its clean stop", () => {
   expectNoViolation(runManagedSeed({ seed: 192 }));
 });

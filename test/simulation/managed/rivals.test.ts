@@ -1,12 +1,15 @@
 // A second cluster is founded while the disks of the original one are unavailable. Then some of them return.
 
-import { expect, test } from "bun:test";
+import { expect } from "bun:test";
 import { hexId } from "../../../src/base/hex-id.ts";
 import { writeLastRestore } from "../../../src/database/index.ts";
 import { testSeed } from "../../../src/io/testing/test-seed.ts";
+import { long } from "../../support/marks.ts";
 import { expectNoViolation, runOnStage } from "../archive/stage-run.ts";
 import { DATA_DIRECTORY } from "../supervised-member.ts";
 import { peerUrlOf, Site } from "./site.ts";
+
+const { test } = long;
 
 const SETTLE_MS = 6000;
 const RESTORE = { id: "image", index: 1, previousRevision: 1, revision: 2 };

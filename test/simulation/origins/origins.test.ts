@@ -1,10 +1,12 @@
 // Crosses every origin of a cluster's data with every ordinary sequel.
 
-import { test } from "bun:test";
 import { isTried, testSeed } from "../../../src/io/testing/test-seed.ts";
+import { long } from "../../support/marks.ts";
 import { expectNoViolation, runOnStage } from "../archive/stage-run.ts";
 import { Cluster } from "./cluster.ts";
 import { ORIGINS, restoreSnapshot } from "./origins.ts";
+
+const { test } = long;
 
 const SEQUELS: [name: string, (cluster: Cluster) => Promise<void>][] = [
   ["a restart", (cluster) => cluster.stop().then(() => cluster.start())],

@@ -1,6 +1,6 @@
 // The choice between two survivors of five, one of which is a deposed leader with a longer log.
 
-import { expect, test } from "bun:test";
+import { expect } from "bun:test";
 import { decodePutRequest, encoded, encodePutRequest } from "../../../src/api/index.ts";
 import { utf8, utf8Text } from "../../../src/base/bytes.ts";
 import {
@@ -11,10 +11,13 @@ import {
 } from "../../../src/base/member-paths.ts";
 import { testSeed } from "../../../src/io/testing/test-seed.ts";
 import { STATUS_UNKNOWN_REQUEST } from "../../../src/server/requests/peer-requests.ts";
+import { long } from "../../support/marks.ts";
 import { expectNoViolation, runOnStage } from "../archive/stage-run.ts";
 import { ClientCall } from "../client-call.ts";
 import { DATA_DIRECTORY } from "../supervised-member.ts";
 import { Cluster } from "./cluster.ts";
+
+const { test } = long;
 
 const PENDING = decodePutRequest(encoded(encodePutRequest, { key: utf8("pending") }));
 const pathOf = (name) => `${DATA_DIRECTORY}/member/${name}`;

@@ -1,11 +1,14 @@
 // The renewal of a deadline waits for the log. On a slow link, it must not hold up the renewals of other leases.
-import { expect, test } from "bun:test";
+import { expect } from "bun:test";
 import { utf8 } from "../../../src/base/bytes.ts";
 import { TestStream } from "../../../src/server/testing/test-call.ts";
+import { long } from "../../support/marks.ts";
 import { ClientCall } from "../client-call.ts";
 import { keepAlive } from "../lease-oracle.ts";
 import { QuietCluster } from "../quiet-cluster.ts";
 import { sendRequest } from "../wire.ts";
+
+const { test } = long;
 
 const [ORDINARY, DEADLINE] = [1n, 2n];
 

@@ -1,5 +1,5 @@
 /** Snapshots and restores on slow links and slow disks. */
-import { expect, test } from "bun:test";
+import { expect } from "bun:test";
 import {
   decodeRangeRequest,
   encoded,
@@ -7,8 +7,11 @@ import {
   errNoLeader,
 } from "../../../src/api/index.ts";
 import { restorePorts } from "../../../src/member/restore/restore-ports.ts";
+import { long } from "../../support/marks.ts";
 import { CLIENT_CONTEXT, ClientCall } from "../client-call.ts";
 import { ALL_KEYS, simulate } from "../space/cluster.ts";
+
+const { test } = long;
 
 const EPOCH_PATH = "/data/member/archive.json";
 const flags = { "snapshot-count": 5, "snapshot-catchup-entries": 2, isCatchupAutomatic: false };

@@ -1,11 +1,12 @@
 /** A full cluster can be emptied, and optional data gives way before that. No member may be refused essential space. */
-import { expect, test } from "bun:test";
+import { expect } from "bun:test";
 import { utf8 } from "../../../src/base/bytes.ts";
-import { testShare } from "../../../src/io/testing/test-seed.ts";
 import { errDiskFull } from "../../../src/server/quotas/waiting-writes.ts";
+import { long } from "../../support/marks.ts";
 import { ALL_KEYS, MIB, SETUPS, simulate } from "./cluster.ts";
 
-const long = test.skipIf(testShare < 1);
+const { test } = long;
+
 const COMPACTS = { "compact-when-full": true };
 const SMALL_QUOTA = { "compact-when-full": true, "quota-backend-bytes": 4 * MIB };
 
@@ -79,15 +80,15 @@ test("three members whose disks fill together can be emptied", () => {
   fillAndEmpty({ size: 3, diskMib: 14 }, 0);
 });
 
-long.each(SETUPS)("fill, restart, read, delete and write: %j", (setup) => {
+test.each(SETUPS)("fill, restart, read, delete and write: %j", (setup) => {
   for (const flags of [{}, COMPACTS]) fillAndEmpty({ ...setup, flags }, 2000);
 });
 
-long("the reserve covers one request that deletes very many keys with a TTL", () => {
+test("the reserve covers one request that deletes very many keys with a TTL", () => {
   fillAndEmpty({ size: 1, diskMib: 64 }, 80_000);
 });
 
-long("the reserve covers the expiry of very many keys that share a deadline", () => {
+test("the reserve covers the expiry of very many keys that share a deadline", () => {
   simulate({ size: 1, diskMib: 44, flags: COMPACTS }, async (cluster) => {
     await cluster.ready();
     const { ID: lease } = await cluster.send("leaseGrant", { TTL: 300, has_deadline: true });
@@ -106,7 +107,7 @@ long("the reserve covers the expiry of very many keys that share a deadline", ()
   });
 });
 
-long.each(SETUPS)("keys can be deleted after another program has filled the disks: %j", (setup) => {
+test.each(SETUPS)("keys can be deleted after another program has filled the disks: %j", (setup) => {
   simulate({ ...setup, diskMib: 40 }, async (cluster) => {
     await cluster.ready();
     await putSessions(cluster, 2000);
@@ -124,25 +125,22 @@ long.each(SETUPS)("keys can be deleted after another program has filled the disk
   });
 });
 
-long(
-  "a full leader hands over, the majority continues, and the member returns with its space",
-  () => {
-    simulate({ size: 3, diskMib: 100 }, async (cluster) => {
-      await cluster.ready();
-      const { leader } = cluster;
-      crowd(leader);
-      await cluster.until("another leader", () => cluster.leader && cluster.leader !== leader);
-      expect(cluster.instances.filter(fullDisk)).toHaveLength(1);
-      await overwrite(cluster, 40);
-      await cluster.until("the refusal", () => cluster.restarts > 0);
-      leader.disk.limits.data = 100 * MIB;
-      await cluster.ready();
-      await cluster.check();
-    });
-  },
-);
+test("a full leader hands over, the majority continues, and the member returns with its space", () => {
+  simulate({ size: 3, diskMib: 100 }, async (cluster) => {
+    await cluster.ready();
+    const { leader } = cluster;
+    crowd(leader);
+    await cluster.until("another leader", () => cluster.leader && cluster.leader !== leader);
+    expect(cluster.instances.filter(fullDisk)).toHaveLength(1);
+    await overwrite(cluster, 40);
+    await cluster.until("the refusal", () => cluster.restarts > 0);
+    leader.disk.limits.data = 100 * MIB;
+    await cluster.ready();
+    await cluster.check();
+  });
+});
 
-long("members with room reject writes if their quorum needs a full member", () => {
+test("members with room reject writes if their quorum needs a full member", () => {
   simulate({ size: 3, diskMib: 100 }, async (cluster) => {
     await cluster.ready();
     const [full, down] = cluster.followers;
@@ -157,7 +155,7 @@ long("members with room reject writes if their quorum needs a full member", () =
   });
 });
 
-long.each(SETUPS)(
+test.each(SETUPS)(
   "the log of an archive and the pages of a slow transfer give way: %j",
   (setup) => {
     simulate({ ...setup, flags: SMALL_QUOTA }, async (cluster) => {
@@ -176,7 +174,7 @@ long.each(SETUPS)(
   },
 );
 
-long("a full member that has missed the deletion receives the emptied database", () => {
+test("a full member that has missed the deletion receives the emptied database", () => {
   simulate(
     { size: 3, flags: { "snapshot-catchup-entries": 1, "snapshot-count": 1 } },
     async (cluster) => {
@@ -193,7 +191,7 @@ long("a full member that has missed the deletion receives the emptied database",
   );
 });
 
-long.each([1, 3])(
+test.each([1, 3])(
   "%d members serve while their archive is read-only, and then begin a timeline",
   (size) => {
     simulate({ size, hasArchive: true, diskMib: 20, flags: SMALL_QUOTA }, async (cluster) => {
@@ -218,7 +216,7 @@ long.each([1, 3])(
   },
 );
 
-long("a transfer continues on a full member", () => {
+test("a transfer continues on a full member", () => {
   simulate({ size: 1 }, async (cluster) => {
     await cluster.ready();
     await fill(cluster);
@@ -229,29 +227,26 @@ long("a transfer continues on a full member", () => {
   });
 });
 
-long(
-  "a transfer that the quorum needs continues, and is revoked once the quorum can do without it",
-  () => {
-    simulate({ size: 3, diskMib: 60, flags: SMALL_QUOTA }, async (cluster) => {
-      await cluster.ready();
-      const { leader } = cluster;
-      const { database } = leader.member.state.storage;
-      database.openSnapshot("peer");
-      await overwrite(cluster, 20);
-      const { raft } = leader.member.node;
-      raft.matchOf = () => 0;
-      for (let i = 0; i < 4; i++) {
-        crowd(leader);
-        await cluster.stage.sleep(2000);
-      }
-      expect(database.transfers.size).toBe(1);
-      delete raft.matchOf;
-      await cluster.until("the revocation", () => database.transfers.size === 0);
-    });
-  },
-);
+test("a transfer that the quorum needs continues, and is revoked once the quorum can do without it", () => {
+  simulate({ size: 3, diskMib: 60, flags: SMALL_QUOTA }, async (cluster) => {
+    await cluster.ready();
+    const { leader } = cluster;
+    const { database } = leader.member.state.storage;
+    database.openSnapshot("peer");
+    await overwrite(cluster, 20);
+    const { raft } = leader.member.node;
+    raft.matchOf = () => 0;
+    for (let i = 0; i < 4; i++) {
+      crowd(leader);
+      await cluster.stage.sleep(2000);
+    }
+    expect(database.transfers.size).toBe(1);
+    delete raft.matchOf;
+    await cluster.until("the revocation", () => database.transfers.size === 0);
+  });
+});
 
-long.each(["max-wals", "archive"])("log that must be kept for %s costs no history", (holder) => {
+test.each(["max-wals", "archive"])("log that must be kept for %s costs no history", (holder) => {
   const flags = { "compact-when-full": true, "max-wals": holder === "archive" ? 5 : 0 };
   simulate({ size: 1, flags }, async (cluster) => {
     await cluster.ready();

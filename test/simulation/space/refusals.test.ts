@@ -1,8 +1,11 @@
 /** The disks refuse space from the nth call on, for every n, and later relent. */
-import { expect, test } from "bun:test";
+import { expect } from "bun:test";
 import { utf8, utf8Text } from "../../../src/base/bytes.ts";
 import { testSeed, testShare } from "../../../src/io/testing/test-seed.ts";
+import { long } from "../../support/marks.ts";
 import { SETUPS, simulate } from "./cluster.ts";
+
+const { test } = long;
 
 /** Starts a cluster, grows the log's segments, and shrinks them again. */
 async function work(cluster, isOver) {
@@ -52,9 +55,7 @@ function refuseFrom(setup, first) {
   return calls;
 }
 
-const tried = testShare < 1 ? [SETUPS[0]] : SETUPS;
-
-test.each(tried)(
+test.each(SETUPS)(
   "members lose nothing and resume by themselves: %j",
   (setup) => {
     const calls = refuseFrom(setup, Infinity);
@@ -183,20 +184,17 @@ test("a member can be stopped while it waits for space, and when its stop is ref
   });
 });
 
-test.skipIf(testShare < 1)(
-  "--force-new-cluster applies to the first member that gets the space to start",
-  () => {
-    simulate({ size: 3 }, async (cluster) => {
-      await cluster.ready();
-      await cluster.stop();
-      cluster.setup.flags = { "force-new-cluster": true };
-      cluster.start();
-      const [survivor, ...others] = cluster.instances;
-      for (const other of others) other.kill();
-      survivor.disk.refuse = (operation) => (operation === "write" ? "ENOSPC" : null);
-      await cluster.until("a restart", () => cluster.restarts > 0);
-      survivor.disk.refuse = () => null;
-      await cluster.until("a write", async () => (await cluster.put("key", 10)) === null);
-    });
-  },
-);
+test("--force-new-cluster applies to the first member that gets the space to start", () => {
+  simulate({ size: 3 }, async (cluster) => {
+    await cluster.ready();
+    await cluster.stop();
+    cluster.setup.flags = { "force-new-cluster": true };
+    cluster.start();
+    const [survivor, ...others] = cluster.instances;
+    for (const other of others) other.kill();
+    survivor.disk.refuse = (operation) => (operation === "write" ? "ENOSPC" : null);
+    await cluster.until("a restart", () => cluster.restarts > 0);
+    survivor.disk.refuse = () => null;
+    await cluster.until("a write", async () => (await cluster.put("key", 10)) === null);
+  });
+});

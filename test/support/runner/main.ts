@@ -11,12 +11,9 @@ import { testShare } from "../../../src/io/testing/test-seed.ts";
 import { WORKERS_MAX } from "../cluster/ports.ts";
 import { TEST_MS } from "../limits.ts";
 import { repositoryDirectory } from "../reference.ts";
-import { skipReason } from "./intended-skips.ts";
 import { findTestFiles, PHASES } from "./phases.ts";
 import { parseReport, type TestResult } from "./report.ts";
-import { isSlow } from "./slow-files.ts";
-
-const SELECTING_FLAG = /^(-t|--test-name-pattern|--changed)/;
+import { summarize } from "./summary.ts";
 
 const args = process.argv.slice(2);
 const isComplete = args.includes("--complete");
@@ -79,33 +76,13 @@ async function runFiles(phase: string, files: readonly string[]): Promise<void> 
   if (existsSync(report)) results.push(...parseReport(readFileSync(report, "utf8")));
 }
 
-const found = PHASES.map((phase) =>
+const [deterministic, processes] = PHASES.map((phase) =>
   phase === (onlyPhase ?? phase) ? findTestFiles(repositoryDirectory, phase, filters) : [],
 );
-const isSelection = filters.length > 0 || bunFlags.some((flag) => SELECTING_FLAG.test(flag));
-const omitted = new Set(isQuick && !isSelection ? found.flat().filter(isSlow) : []);
-const [deterministic, processes] = found.map((files) => files.filter((file) => !omitted.has(file)));
 const isBuilt = processes.length > 0 && bun("build/compile.ts");
 if (deterministic.length > 0) await runFiles("deterministic", deterministic);
 if (await isBuilt) await runFiles("processes", processes);
 
-const counts = { passed: 0, failed: 0, skipped: 0 };
-for (const result of results) {
-  let { outcome } = result;
-  const title = `${result.file}: ${result.name}`;
-  if (outcome === "failed") console.log(`failed: ${title}`);
-  if (outcome === "skipped" && isComplete) {
-    const reason = skipReason(result);
-    if (reason === null) {
-      outcome = "failed";
-      console.log(`skipped unexpectedly: ${title}`);
-    } else console.log(`skipped on purpose: ${title} (${reason})`);
-  }
-  counts[outcome]++;
-}
-if (omitted.size > 0) {
-  console.log(`${omitted.size} slow files were left out; name their paths, or set CAIRN_SHARE=1`);
-}
-if (results.length === 0) console.log("failed: no test was found");
-if (counts.failed > 0 || results.length === 0) process.exitCode = 1;
-console.log(`tests: ${counts.passed} passed, ${counts.failed} failed, ${counts.skipped} skipped`);
+const { lines, hasFailed } = summarize(results, isComplete);
+console.log(lines.join("\n"));
+if (hasFailed) process.exitCode = 1;

@@ -9,9 +9,8 @@ export const PHASES = ["deterministic", "processes"];
 const PROCESS_FOLDER = /^(examples|test\/(e2e|conformance|soak))\//;
 const PROCESS_HELPER =
   /support\/(cairn-command|cluster\/|member-process|reference-etcd|run-program|server-process)/;
-const PROCESS_CALL =
-  /\b(Bun\.which|hasProgram|\w+WithProgram|referenceProgram|describe(Long)?WithReference)\(/;
-const NEEDS_PROGRAM = /\blacks\((\s*"(linux|root)",)*\s*"(?!linux"|root")/;
+const PROCESS_CALL = /\b(Bun\.which|hasProgram|referenceProgram)\(/;
+const NEEDS_PROGRAM = /\bneeds\((\s*"[^"]+",)*\s*"(?!linux"|root"|POSIX")[^" ]+"/;
 
 export function phaseOf(path: string, source: string): string {
   const startsProcesses =

@@ -1,12 +1,11 @@
 import { expect, test } from "bun:test";
-import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { repositoryDirectory } from "../reference.ts";
-import { skipReason } from "./intended-skips.ts";
 import { findTestFiles, PHASES } from "./phases.ts";
 import { parseReport } from "./report.ts";
-import { SLOW_PATHS } from "./slow-files.ts";
+import { summarize } from "./summary.ts";
 
 test.each([
   ["src/raft/random-cluster.test.ts", "deterministic"],
@@ -20,35 +19,53 @@ test.each([
   expect(PHASES.filter(isIn)).toEqual([expected]);
 });
 
-test("every slow path exists", () => {
-  expect(SLOW_PATHS.filter((path) => !existsSync(join(repositoryDirectory, path)))).toEqual([]);
-});
-
-test("the report of bun test gives the outcome of each test", () => {
+function resultsOf(source, env = {}) {
   const cwd = mkdtempSync(join(tmpdir(), "cairn-report-"));
   try {
-    const source = `test("a <b>", () => {});
-      test("c", () => expect("<skipped />").toBe(""));
-      describe.skip("d", () => test("e", () => {}));`;
     writeFileSync(join(cwd, "a.test.ts"), source);
     const flags = ["--reporter=junit", "--reporter-junit-suites=flat", "--reporter-outfile=out"];
-    Bun.spawnSync([process.execPath, "test", ...flags], { cwd, env: {} });
-    expect(parseReport(readFileSync(join(cwd, "out"), "utf8"))).toEqual([
-      { file: "a.test.ts", name: "a <b>", outcome: "passed" },
-      { file: "a.test.ts", name: "c", outcome: "failed" },
-      { file: "a.test.ts", name: "d > e", outcome: "skipped" },
-    ]);
+    Bun.spawnSync([process.execPath, "test", ...flags], { cwd, env });
+    return parseReport(readFileSync(join(cwd, "out"), "utf8"));
   } finally {
     rmSync(cwd, { recursive: true });
   }
+}
+
+test("the report of bun test gives the outcome of each test", () => {
+  const source = `test("a <b>", () => {});
+    test("c", () => expect("<skipped />").toBe(""));
+    describe.skip("d", () => test("e", () => {}));`;
+  expect(resultsOf(source)).toEqual([
+    { file: "a.test.ts", name: "a <b>", outcome: "passed" },
+    { file: "a.test.ts", name: "c", outcome: "failed" },
+    { file: "a.test.ts", name: "d > e", outcome: "skipped" },
+  ]);
 });
 
-test("a complete run may not skip a test whose program is missing", () => {
-  const name = "promtool accepts the rules and their tests";
-  expect(skipReason({ file: "test/e2e/deploy/monitoring.test.ts", name })).toBeNull();
-  const file = "test/e2e/cluster/cluster-refusals.test.ts";
-  expect(skipReason({ file, name: "a cluster of cairn refuses > a stranger" })).toBeNull();
-  expect(skipReason({ file, name: "a cluster of etcd refuses > a stranger" })).toBeString();
+test.each([
+  ["a [needs promtool]", true],
+  ["a [needs etcd, CAIRN_REFUSALS_OF_ETCD]", true],
+  ["a [long]", true],
+  ["a", true],
+  ["a [needs CAIRN_REFUSALS_OF_ETCD]", false],
+])("a complete run that skips %p fails: %p", (name, hasFailed) => {
+  expect(summarize([{ file: "f", name, outcome: "skipped" }], true)).toMatchObject({ hasFailed });
+});
+
+const MARKED_TESTS = `
+  import * as marks from ${JSON.stringify(join(import.meta.dir, "../marks.ts"))};
+  const { long, needs: requires } = marks;
+  requires({ air: true }).test("a", () => {});
+  long.test.concurrent.each([1, 2])("b %d", () => {});
+  long.describe("c", () => requires({ water: false }).test("d", () => {}));
+  requires("etcd").describe("e", () => { throw new Error("uses etcd"); });`;
+
+test.each([
+  [{ CI: "true" }, /^3 skipped as long.*\n1 skipped for lack of: etcd\.\n.*\n.* 1 passed, 0 f/],
+  [{ CAIRN_SHARE: "1" }, /^2 skipped for lack of: etcd, water\.\n.*\n.* 3 passed, 0 f/],
+])("with %j, long tests are counted apart from those that lack something", (env, expected) => {
+  const results = resultsOf(MARKED_TESTS, { ...env, CAIRN_REFERENCE_DIR: "nowhere" });
+  expect(summarize(results, false).lines.join("\n")).toMatch(expected);
 });
 
 test("a plain bun test gives every file the long timeout", () => {

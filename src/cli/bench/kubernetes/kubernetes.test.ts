@@ -1,18 +1,20 @@
 // Runs `cairn bench kubernetes` with a few nodes against a member.
 
-import { afterAll, beforeAll, expect, test } from "bun:test";
+import { afterAll, expect } from "bun:test";
 import { cairnCommand } from "../../../../test/support/cairn-command.ts";
-import { describeLongWithReference, longTest } from "../../../../test/support/long-test.ts";
+import { long } from "../../../../test/support/marks.ts";
 import { type Member, startMember } from "../../../../test/support/reference-etcd.ts";
 import { until } from "../../../../test/support/until.ts";
 import { EMPTY_BYTES, rangeOfPrefix, utf8, utf8Text } from "../../../base/bytes.ts";
 import { Client } from "../../../client/index.ts";
 import { BunClock } from "../../../io/bun/index.ts";
 
+const { test } = long;
+
 let member: Member;
 let client: Client;
 
-beforeAll(async () => {
+long.beforeAll(async () => {
   member = await startMember({ kind: "cairn" });
   client = new Client({ clock: new BunClock(), endpoints: [member.endpoint] });
 });
@@ -38,7 +40,7 @@ async function readKeys(): Promise<{ keys: string[]; revision: number }> {
   return { keys: kvs.map(({ key }) => utf8Text(key)), revision: header!.revision };
 }
 
-longTest("a run delivers every write to three watchers, and leaves no keys", async () => {
+test("a run delivers every write to three watchers, and leaves no keys", async () => {
   const { code, out, err } = await startBench(
     ...["--nodes", "20", "--duration", "1s", "--pod-lifetime", "1m", "--list-interval", "1s"],
     ...["--compact-interval", "1s", "--json"],
@@ -88,7 +90,7 @@ test("an interrupted run deletes its own keys and no others", async () => {
   await client.kv.deleteRange({ key: utf8("/other") });
 });
 
-describeLongWithReference("with an etcd that lacks RangeStream", () => {
+long.needs("etcd").describe("with an etcd that lacks RangeStream", () => {
   test("lists fall back to Range", async () => {
     const etcd = await startMember({ kind: "etcd" });
     try {

@@ -1,11 +1,14 @@
-import { expect, spyOn, test } from "bun:test";
+import { expect, spyOn } from "bun:test";
 import { CertificateDirectory, makeAuthority } from "../../../../test/support/certificates.ts";
+import { long } from "../../../../test/support/marks.ts";
 import { errNotSupportedForLearner, GrpcCode, type StatusResponse } from "../../../api/index.ts";
 import { type FakeCall, FakeMember } from "../../../client/testing/fake-member.ts";
 import { runControl } from "../run-control.ts";
 import { runOurs } from "../testing/reference-program.ts";
 import { MetricsPage } from "./metrics-page.ts";
 import { reportOf } from "./report-from-metrics.ts";
+
+const { test } = long;
 
 const PAGE = `
 etcd_debugging_mvcc_current_revision 2e+06

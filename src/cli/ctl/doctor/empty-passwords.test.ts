@@ -1,8 +1,8 @@
 import { expect } from "bun:test";
-import { longTest } from "../../../../test/support/long-test.ts";
+import { long } from "../../../../test/support/marks.ts";
 import { startControlMember } from "../testing/control-member.ts";
 
-longTest(
+long.test(
   "doctor reports empty root passwords to administrators only, until they are replaced",
   async () => {
     await using member = await startControlMember();

@@ -4,7 +4,7 @@ import { afterAll, beforeAll, expect, test } from "bun:test";
 import { readdirSync, readFileSync, statSync, symlinkSync } from "node:fs";
 import { join } from "node:path";
 import { TEST_MS } from "../../../../test/support/limits.ts";
-import { describeLong, describeLongWithReference } from "../../../../test/support/long-test.ts";
+import { long } from "../../../../test/support/marks.ts";
 import { startMember } from "../../../../test/support/reference-etcd.ts";
 import { latin1Bytes, latin1Text, rangeOfPrefix } from "../../../base/bytes.ts";
 import { Client } from "../../../client/index.ts";
@@ -12,8 +12,8 @@ import { BunClock } from "../../../io/bun/index.ts";
 import { runControl } from "../run-control.ts";
 
 for (const [kind, describe] of [
-  ["cairn", describeLong],
-  ["etcd", describeLongWithReference],
+  ["cairn", long.describe],
+  ["etcd", long.needs("etcd").describe],
 ]) {
   describe(`transfers on ${kind}`, () => {
     let member;

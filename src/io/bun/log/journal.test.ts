@@ -1,11 +1,12 @@
-import { expect, test } from "bun:test";
+import { expect } from "bun:test";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { needs } from "../../../../test/support/marks.ts";
 import { datagramReceiver } from "../testing/datagram-receiver.ts";
 import { writeToJournal } from "./journal.ts";
 
-test.skipIf(process.platform !== "linux")("a line arrives with its priority", () => {
+needs("a Linux kernel").test("a line arrives with its priority", () => {
   const directory = mkdtempSync(join(tmpdir(), "cairn-journal-"));
   const path = join(directory, "socket");
   const receive = datagramReceiver(path);

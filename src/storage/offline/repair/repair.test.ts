@@ -1,4 +1,5 @@
-import { expect, test } from "bun:test";
+import { expect } from "bun:test";
+import { long } from "../../../../test/support/marks.ts";
 import { utf8 } from "../../../base/bytes.ts";
 import { storedRuns } from "../../../bbolt/testing/edit-pages.ts";
 import { openTestDatabase } from "../../../database/testing/open-test-database.ts";
@@ -26,6 +27,8 @@ import {
   SELF,
   statusOf,
 } from "./testing/repair-fixture.ts";
+
+const { test } = long;
 
 function look(fixture: RepairFixture): Inspection {
   return inspect(fixture.disk, PATHS);

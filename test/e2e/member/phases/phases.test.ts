@@ -1,11 +1,10 @@
 // Compares what a member shows in each phase with recorded.json, which lists the observations by their result.
 // Clients and platforms depend on all of them. To run the table on a release, name its executable in CAIRN_BINARY.
 
-import { expect, test } from "bun:test";
+import { expect } from "bun:test";
 import { freePort } from "../../../support/cluster/ports.ts";
 import { WAIT_MS } from "../../../support/limits.ts";
-import { describeLongWithReference } from "../../../support/long-test.ts";
-import { lacks } from "../../../support/requirements.ts";
+import { long, needs } from "../../../support/marks.ts";
 import { callsOf, observationsOf, WAITS } from "./observations.ts";
 import { PHASES, Scene } from "./phases.ts";
 import RECORDED from "./recorded.json";
@@ -36,10 +35,10 @@ async function expectRecorded(observations, recorded) {
   expect(Object.fromEntries(observed)).toEqual(Object.fromEntries(expected));
 }
 
-describeLongWithReference("the ports, probes and methods of a member", () => {
+long.needs("etcd").describe("the ports, probes and methods of a member", () => {
   for (const [phase, enter] of Object.entries(PHASES)) {
-    const isSkipped = phase.startsWith("waiting for space") && lacks("linux", "root", "mount");
-    test.concurrent.skipIf(isSkipped)(`that is ${phase}`, async () => {
+    const needed = phase.startsWith("waiting for space") ? ["linux", "root", "mount"] : [];
+    needs(...needed).test.concurrent(`that is ${phase}`, async () => {
       const metrics = await freePort();
       await using scene = new Scene(metrics);
       await enter(scene);
