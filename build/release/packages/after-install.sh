@@ -38,7 +38,7 @@ keep_debian_settings() {
     ! grep -qs '^[^#]' $conf ||
       { mv --backup=numbered $conf $conf.unused && say "moved $conf, which etcd did not read, to $conf.unused."; }
     touch $conf && chmod 600 $conf
-    # recover.sh needs Debian's defaults in this file, but here they would override the variables of a drop-in.
+    # In this file, Debian's defaults would override the variables of a drop-in.
     mentions Environment || { echo "ETCD_NAME=$(uname -n)" && echo ETCD_DATA_DIR=/var/lib/etcd/default; } >>$conf
     [ ! -e /etc/default/etcd ] ||
       { cat /etc/default/etcd >>$conf && echo >>$conf && say "copied /etc/default/etcd to $conf, which replaces it."; }

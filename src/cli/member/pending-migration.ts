@@ -18,6 +18,9 @@ import { runMember } from "./run-member.ts";
 import { flagOf, setFlag } from "./set-flag.ts";
 
 const ACCESS_HINT = " (if it is there, check the mount, and that the service's user owns it)";
+/** Settings that a member with data ignores, or that act once. Operators change them without restarting etcd. */
+const ONE_TIME_SETTINGS =
+  /^(initial-cluster|initial-advertise-peer-urls|discovery|force-new-cluster)/;
 
 /** Runs the member only if it has etcd's settings and data, and deletes the file once it has started. */
 export async function runMigratedMember(
@@ -56,6 +59,7 @@ export function settingsError(lastRun: string, given: ReadonlyMap<string, string
   }
   const missing = [...former.values]
     .filter(([name]) => name === "config-file" || !former.values.get("config-file"))
+    .filter(([name]) => !ONE_TIME_SETTINGS.test(name))
     .filter(([name, value]) => unquote(given.get(name)) !== value)
     .map(([name, value]) => `--${name}=${value}`);
   return missing.length === 0 ? null : `lacks settings of etcd's last run: ${missing.join(" ")}`;

@@ -223,10 +223,21 @@ long.needs("systemd-analyze").test("systemd knows every line of the units", () =
   }
 });
 
-long.needs("logrotate").test("logrotate takes its file", () => {
-  const checked = ["logrotate", "--debug", "--state", "/dev/null", join(systemd, "etcd.logrotate")];
-  const said = complaints(checked, root);
-  expect(said).toContain("rotating pattern: /var/log/etcd/*.log");
+long.needs("logrotate").test("logrotate rotates every log but the audit log", () => {
+  const directory = newDirectory();
+  const rule = readFileSync(join(systemd, "etcd.logrotate"), "utf8");
+  writeFileSync(join(directory, "rule"), rule.replaceAll("/var/log/etcd", directory), {
+    mode: 0o644,
+  });
+  const prefixes = [..."audit-2"].map((_, at) => "audit-2".slice(0, at + 1));
+  const names = ["etcd", ...prefixes, ...prefixes.map((each) => `${each}x`)];
+  for (const name of [...names, "audit-2027-02-03T12-00-00.000"])
+    writeFileSync(join(directory, `${name}.log`), "line\n");
+  const said = complaints(["logrotate", "--debug", "--state", "/dev/null", "rule"], directory);
+  const considered = [...said.matchAll(/^considering log .*\/([^*\n]*)\.log$/gm)].map(
+    ([, name]) => name,
+  );
+  expect(considered.sort()).toEqual(names.filter((name) => name !== "audit").sort());
   expect(said).not.toContain("error:");
 });
 

@@ -106,12 +106,32 @@ migrate() {
   package --install "$@" cairn-kv_1_*.deb
 }
 
+# recover.sh must find the running member. If the settings are flags or YAML, it must say that it cannot read them.
+check_recovery_script() (
+  expected='the cluster has a quorum'
+  if [ -e /srv/etcd.yml ] || [[ $(directive ExecStart) == *--data-dir* ]]; then expected='follow the manual steps'; fi
+  if [ ! -d /run/systemd/system ]; then
+    # shellcheck disable=SC2317
+    systemctl() {
+      case $* in
+        *=EnvironmentFiles*) directive EnvironmentFile | sed 's/^-//; s/$/ (ignore_errors=yes)/' ;;
+        *=Environment*) directive Environment | xargs ;;
+      esac
+    }
+    export -f systemctl directive
+    export UNIT PACKAGED_UNIT PATH=$PWD:$PATH
+  fi
+  fails bash /usr/share/doc/cairn-kv/deploy/systemd/recover.sh force-new-cluster </dev/null 2>/tmp/recovery
+  grep "$expected" /tmp/recovery || fails cat /tmp/recovery
+)
+
 expect_same_member() {
   start
   observe >/tmp/after
   diff /tmp/before /tmp/after
   grep -x kept /tmp/after
   while [ -e /var/lib/cairn-kv/pending-migration ]; do sleep 0.05; done
+  check_recovery_script
   stop
   etcd --version | grep cairn
 }
