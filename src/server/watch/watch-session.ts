@@ -28,6 +28,12 @@ import type { SharedTask } from "./shared-task.ts";
 import { PROGRESS_NOTIFY_INTERVAL_MS_MIN, type WatchServiceParts } from "./watch-limits.ts";
 import type { WatchResponseEncoder } from "./watch-response-encoder.ts";
 import { WatchSender, type WatchSenderOwner } from "./watch-sender.ts";
+
+const errLoginRequired = new EtcdError(
+  GrpcCode.Unavailable,
+  "etcdserver: authentication was enabled; log in and resume the watch",
+);
+
 import type { WatchStreamUse } from "./watch-stream-use.ts";
 
 /**
@@ -185,6 +191,7 @@ export class WatchSession implements WatchSenderOwner {
     if (this.#sender.closed) return false;
     if (this.#review !== null) {
       if (!this.#review.next().done) return true;
+      if (this.#sender.closed) return false;
       this.#review = null;
       this.#sender.areEventsHeld = false;
       this.#stream.drained();
@@ -270,22 +277,25 @@ export class WatchSession implements WatchSenderOwner {
    */
   review(changed: ReadonlySet<string> | null): void {
     const { access } = this.#parts;
-    if (this.#userName === "") {
+    const wasAnonymous = this.#userName === "";
+    if (wasAnonymous) {
       // The watchers may have been created before authentication was switched on. A certificate may
       // still identify their user.
       const asker = access.identify(this.#call.context);
       if (!(asker instanceof EtcdError)) this.#userName = asker.userName;
     }
     if (changed !== null && !changed.has(this.#userName)) return;
-    this.#review = this.#reviewWatchers();
+    this.#review = this.#reviewWatchers(wasAnonymous && this.#call.context.isGoClient === true);
     this.#sender.areEventsHeld = true;
     this.#task.add(this.#work);
   }
 
-  *#reviewWatchers(): Steps<void> {
+  /** etcd's Go client may have a password for which it could not get a token yet. It logs in for each new stream. */
+  *#reviewWatchers(mayLogIn: boolean): Steps<void> {
     for (const watcher of this.#stream.watchers.values()) {
       const need = [{ writes: false, ...watchedRange(watcher) }];
       const denied = this.#parts.access.refuseUser(this.#userName, need, this.#call.context.login);
+      if (denied !== null && mayLogIn) return this.fail(errLoginRequired);
       if (denied !== null) this.#sender.cancel(watcher.id, statusText(denied));
       budget.spend(REVIEW_UNITS);
       if (budget.isSpent()) yield;
