@@ -1,6 +1,7 @@
 export { FENCE_ALARMS } from "./archive/lift-fence.ts";
 export { recordArchiveUse } from "./archive/outdated-archive.ts";
 export { startProblems } from "./check-start.ts";
+export { SplitFromCluster } from "./cluster/unknown-peers.ts";
 export type { FindPeers, PeerSide } from "./network/peer-side.ts";
 export { sendExitNotice } from "./overview/exit-notices.ts";
 export type { MemberHost, RunningMember } from "./running-member.ts";

@@ -9,12 +9,14 @@ import { type Clock, type DiskError, isNoSpace, type ProcessMemory, pause } from
 import { type MemberOptions, openFiles } from "../server/index.ts";
 import { parseInitialCluster } from "../state/cluster/index.ts";
 import { FencedDisk, MemberLocks, readMarkers } from "../storage/index.ts";
+import { watchUnknownPeers } from "./cluster/unknown-peers.ts";
 import type { PlannedStart } from "./data/follow-plan.ts";
 import { NO_REPAIRS, SelfRepair } from "./data/self-repair.ts";
 import { SpaceWait } from "./data/space-wait.ts";
 import type { Platform } from "./platform.ts";
 import { type Policy, policyOf } from "./policy.ts";
 import { attachRecovery } from "./recovery/attach-recovery.ts";
+import { recordForceFlag, refuseForgottenForce } from "./recovery/forgotten-force.ts";
 import { RecoveryFiles } from "./recovery/recovery-files.ts";
 import type { AcceptedRecovery } from "./recovery/watch-requests.ts";
 import { attachRestores } from "./restore/attach-restores.ts";
@@ -61,6 +63,8 @@ export class Supervisor {
   /** The remaining callbacks of an abandoned member may throw its refusal again, which must not end the next one. */
   readonly #pastRefusals = new WeakSet<DiskError>();
   #isForced = false;
+  /** Whether the settings have --force-new-cluster. A recovery or a cutover forces a start without it. */
+  #hasForceFlag = false;
   #hasServed = false;
   #hasPeers = false;
   /** Set while an abandoned member may have the only copy of acknowledged writes that its archive lacks. */
@@ -79,7 +83,8 @@ export class Supervisor {
     // A cutover from etcd may have been interrupted.
     const { followsEtcd, isCutOver } = readMarkers(given["data-dir"], disk);
     this.#hasPeers = parseInitialCluster(given["initial-cluster"]).size > 1;
-    this.#isForced = given["force-new-cluster"] || (followsEtcd && isCutOver);
+    this.#hasForceFlag = given["force-new-cluster"];
+    this.#isForced = this.#hasForceFlag || (followsEtcd && isCutOver);
     try {
       for (let ending: Ending["kind"] | null = null; ; ) {
         ending = await this.#runPass({ ...given, "force-new-cluster": this.#isForced }, ending);
@@ -252,6 +257,8 @@ export class Supervisor {
     const { config, host, options, planned, archive } = start;
     let running: RunningMember;
     try {
+      if (this.#hasForceFlag && this.#latest === null)
+        await refuseForgottenForce(options, start.hasQuorum);
       const opening = await planned.run();
       if (opening.kind !== "open") return opening;
       if (opening.archived !== null) archive!.finishTakeover(opening.archived);
@@ -276,6 +283,8 @@ export class Supervisor {
     }
     this.#latest = running;
     pass.running = running;
+    recordForceFlag(options, this.#hasForceFlag);
+    watchUnknownPeers(running.member, start.hasQuorum, host.fail);
     attachRestores(config, running.member, archive?.files ?? null, host.program);
     this.#locks.release();
     return this.#serve(start, running, repair);

@@ -27,7 +27,7 @@ export {
   writeText,
   writeTextFile,
 } from "./layout/json-file.ts";
-export { clearMarker, readMarkers, setMarker } from "./layout/markers.ts";
+export { clearMarker, markerPath, readMarkers, setMarker } from "./layout/markers.ts";
 export { moveMemberAside, moveMemberIn } from "./layout/move-member.ts";
 export { FencedDisk } from "./locks/fenced-disk.ts";
 export { MemberLocks } from "./locks/member-locks.ts";
@@ -52,5 +52,6 @@ export {
 export { membersAfter } from "./start/members-after.ts";
 export { keepOutFirstRelease } from "./start/older-and-newer.ts";
 export { waitForDatabase } from "./start/open-database.ts";
+export { wasRestored } from "./start/restored-revision.ts";
 export { DamagedFiles, RemovedMember, StartProblem } from "./start/start-problem.ts";
 export { type EtcdCluster, hasEtcdFiles, takeOverEtcd, takeoverPlaces } from "./start/take-over.ts";

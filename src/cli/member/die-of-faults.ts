@@ -8,7 +8,7 @@ import { TreeDamage } from "../../bbolt/index.ts";
 import { DatabaseDamage } from "../../database/index.ts";
 import type { RootLogger } from "../../io/bun/log/index.ts";
 import { DiskError } from "../../io/index.ts";
-import { UnarchivedWrites } from "../../member/index.ts";
+import { SplitFromCluster, UnarchivedWrites } from "../../member/index.ts";
 import { ForkedHistory, LostLog } from "../../raft/index.ts";
 import { UnknownEtcdVersion } from "../../state/machine/index.ts";
 import { StartProblem } from "../../storage/index.ts";
@@ -73,6 +73,8 @@ export function dieOfFaults(
           error: error.message,
         },
       );
+    } else if (error instanceof SplitFromCluster) {
+      fatal("this member lacks its cluster's data; exiting", { error: error.message });
     } else if (error instanceof StartProblem) {
       fatal("failed to restart the member", { error: error.message });
     } else if (error instanceof UnarchivedWrites) {

@@ -4,7 +4,8 @@ import { RecordingLogger } from "../../io/testing/recording-logger.ts";
 import { timeUntilSettled } from "../../io/testing/settle.ts";
 import { SimClock } from "../../io/testing/sim-clock.ts";
 import type { PeerPage } from "../../peer/index.ts";
-import { meetOthers } from "./first-meeting.ts";
+import { makeConfig, noGivenFlags } from "../settings/index.ts";
+import { meetingOf, meetOthers } from "./first-meeting.ts";
 
 const DOWN = { error: "connection refused" };
 const SILENT = { error: "i/o timeout", delayMs: 10_000 };
@@ -54,4 +55,37 @@ test("a member that one of the others knows from before does not take part", asy
   await expect(meet([DOWN, KNOWN], [DOWN])).rejects.toThrow(words);
   await expect(meet([NEW], [{ ...KNOWN, delayMs: 900 }])).rejects.toThrow(words);
   await expect(meet([DOWN], [{ ...KNOWN, delayMs: 9000 }])).rejects.toThrow(words);
+});
+
+/** Starts a member whose flags list the peers a and b. Returns the time taken, and the hosts that it has asked. */
+async function meetStored(storedHosts, responses, appliedIndex = 3) {
+  const clock = new SimClock();
+  const list = "me=http://me:1,a=http://a:1,b=http://b:1";
+  const peers = storedHosts.map((host) => ({ id: 8n, peerUrls: [`http://${host}:1`] }));
+  const state = {
+    stateMachine: { appliedIndex: () => appliedIndex },
+    node: { commit: () => 3 },
+    membership: { members: () => [{ id: 7n }, ...peers] },
+  };
+  const config = { ...makeConfig(noGivenFlags()).config, name: "me", "initial-cluster": list };
+  const asked = [];
+  const fetch = async (url) => {
+    const { hostname } = new URL(url);
+    asked.push(hostname);
+    await pause(clock, responses[hostname]?.delayMs ?? 0);
+    return responses[hostname] ?? DOWN;
+  };
+  const meeting = meetingOf(config, { memberId: 7n, state }, new RecordingLogger());
+  return [await timeUntilSettled(clock, meetOthers({ ...meeting, clock, fetch })), ...asked];
+}
+
+test("a restored member waits only for its stored peers, and asks the others once", async () => {
+  expect(await meetStored([], {})).toEqual([0, "a", "b"]);
+  expect(await meetStored([], { a: SILENT })).toEqual([1000, "a", "b"]);
+  expect(await meetStored(["c"], { c: NEW })).toEqual([0, "c", "a", "b"]);
+  await expect(meetStored(["c"], { a: NEW })).rejects.toThrow("never settles");
+  await expect(meetStored([], {}, 0)).rejects.toThrow("never settles");
+  await expect(meetStored([], { b: { ...KNOWN, delayMs: 900 } })).rejects.toThrow(
+    "runs at http://b:1",
+  );
 });

@@ -10,8 +10,9 @@ import { memberPaths } from "../../base/member-paths.ts";
 import { BunClock, BunDisk } from "../../io/bun/index.ts";
 import { type Clock, type Logger, pause, removeTree } from "../../io/index.ts";
 import { fetchPeerPage, type PeerPage, type PeerPageFailure } from "../../peer/index.ts";
-import { parseInitialCluster } from "../../state/cluster/index.ts";
-import { alreadyBootstrapped, isIdentityFile } from "../../storage/index.ts";
+import type { MemberEdge } from "../../server/index.ts";
+import { hexId, parseInitialCluster } from "../../state/cluster/index.ts";
+import { alreadyBootstrapped, isIdentityFile, StartProblem } from "../../storage/index.ts";
 import { LOCK_FILE, RESTART_POINT } from "../../wal/index.ts";
 import { tlsFilesOf } from "../options-of-config.ts";
 import type { Config } from "../settings/flag-table.ts";
@@ -29,6 +30,8 @@ export interface Meeting {
   readonly self: bigint;
   /** URLs of each other member. */
   readonly others: readonly (readonly string[])[];
+  /** URLs in --initial-cluster that the stored membership lacks. They are asked once, and need not respond. */
+  readonly formerUrls?: readonly string[];
   readonly fetch: (url: string) => Promise<PeerPage | PeerPageFailure>;
   readonly clock: Clock;
   readonly logger: Logger;
@@ -40,11 +43,13 @@ export interface Meeting {
  * separately, so that an unreachable one does not delay the retries of the others. Throws StartProblem
  * if a member knows this one.
  */
-export async function meetOthers({ self, others, fetch, clock, logger }: Meeting): Promise<void> {
+export async function meetOthers(meeting: Meeting): Promise<void> {
+  const { self, others, formerUrls = [], fetch, clock, logger } = meeting;
   const neededCount = Math.ceil(others.length / 2);
-  if (neededCount === 0) return;
+  if (neededCount === 0 && formerUrls.length === 0) return;
   const responded = new Set<readonly string[]>();
   const quorum = Promise.withResolvers<void>();
+  if (neededCount === 0) quorum.resolve();
   const logged = new Set<string>();
   let isDone = false;
   const logOnce = (error: string): void => {
@@ -52,15 +57,21 @@ export async function meetOthers({ self, others, fetch, clock, logger }: Meeting
     logged.add(error);
     logger.warn("waiting for the other members of the new cluster", { error });
   };
-  const query = async (member: readonly string[], url: string): Promise<void> => {
+  /** Returns why the URL has provided no member list, or null. */
+  const ask = async (url: string): Promise<string | null> => {
     const page = await fetch(url);
     const cluster = "error" in page ? page : readCluster(page);
-    if ("error" in cluster) return logOnce(cluster.error);
+    if ("error" in cluster) return cluster.error;
     const known = cluster.members.find(
       ({ id, clientUrls }) => id === self && clientUrls.length > 0,
     );
-    if (known !== undefined) throw alreadyBootstrapped(known);
-    if (responded.add(member).size >= neededCount) quorum.resolve();
+    if (known === undefined) return null;
+    throw formerUrls.includes(url) ? listedByFormerPeer(self, url) : alreadyBootstrapped(known);
+  };
+  const query = async (member: readonly string[], url: string): Promise<void> => {
+    const error = await ask(url);
+    if (error !== null) logOnce(error);
+    else if (responded.add(member).size >= neededCount) quorum.resolve();
   };
   const retry = async (member: readonly string[], url: string): Promise<void> => {
     for (let pauseMs = PAUSE_MS; ; pauseMs = Math.min(pauseMs + PAUSE_MS, PAUSE_MS_MAX)) {
@@ -79,12 +90,25 @@ export async function meetOthers({ self, others, fetch, clock, logger }: Meeting
       return grace.limit(url, request);
     }),
   );
-  const met = Promise.all([quorum.promise.then(() => grace.start()), ...firstRequests]);
+  const formerRequests = formerUrls.map((url) => grace.limit(url, ask(url).catch(failure.reject)));
+  const met = Promise.all([
+    quorum.promise.then(() => grace.start()),
+    ...firstRequests,
+    ...formerRequests,
+  ]);
   try {
     await Promise.race([met, failure.promise]);
   } finally {
     isDone = true;
   }
+}
+
+function listedByFormerPeer(self: bigint, url: string): StartProblem {
+  return new StartProblem(
+    `member ${hexId(self)} has already been bootstrapped in the cluster that still runs at ${url}, ` +
+      "which --initial-cluster names. To use this restored data, stop that cluster first. To rejoin " +
+      "it instead, run cairn ctl member replace there, and start with an empty data directory",
+  );
 }
 
 /** Deletes the new, empty files of the member, because the next start needs an empty directory. */
@@ -99,12 +123,19 @@ export function removeBeginning(config: Config): void {
   removeTree(new BunDisk(), memberDirectory);
 }
 
-export function meetingOf(config: Config, self: bigint, logger: Logger): Meeting {
+export function meetingOf(config: Config, member: MemberEdge, logger: Logger): Meeting {
+  const { memberId: self, state } = member;
   const tlsFiles = tlsFilesOf(config, "peer");
   const byName = [...parseInitialCluster(config["initial-cluster"])];
+  const named = byName.filter(([name]) => name !== config.name).map(([, urls]) => urls);
+  // A restored database already lists the members, whereas a new one has yet to apply their entries.
+  const isStored = state.stateMachine.appliedIndex() >= state.node.commit();
+  const stored = state.membership.members().filter(({ id }) => id !== self);
+  const others = isStored && named.length > 0 ? stored.map(({ peerUrls }) => peerUrls) : named;
   return {
     self,
-    others: byName.filter(([name]) => name !== config.name).map(([, urls]) => urls),
+    others,
+    formerUrls: named.flat().filter((url) => !others.flat().includes(url)),
     fetch: (url) => fetchPeerPage(url, "/members", tlsFiles, startupTimeoutMs(config)),
     clock: new BunClock(),
     logger,

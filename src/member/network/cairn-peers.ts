@@ -43,7 +43,7 @@ export const membersOfCairn: FindPeers = async (config, peerTls, log) => {
       // A new cluster is in term 1 until its first election.
       if (member.state.node.term() !== 1 || config["force-new-cluster"] || isManaged) return;
       try {
-        await meetOthers(meetingOf(config, member.memberId, log.named("peer")));
+        await meetOthers(meetingOf(config, member, log.named("peer")));
       } catch (error) {
         if (error instanceof StartProblem && member.state.storage.isNew) removeBeginning(config);
         throw error;

@@ -215,3 +215,13 @@ test("a leader that is short of CPU time does not stretch a lease", () => {
   }
   expect(clock.monotonicMs()).toBeWithin(5000, 8000);
 });
+
+test("a suspended LeaseExpiry revokes nothing, but still saves the remaining times", () => {
+  const { clock, grant, expiry, proposer } = setup();
+  grant(1n, 2);
+  grant(2n, 60);
+  expiry.suspend();
+  clock.advance(10_000);
+  Array.from(expiry.checkpointAll(() => true));
+  expect(proposer.proposed.map(({ kind }) => kind)).toEqual([CommandKind.leaseCheckpoint]);
+});

@@ -71,6 +71,7 @@ export class LeaseExpiry {
   #unvisited: Iterator<Readonly<Lease>, void> | null = null;
   #checkpointIndex = 0;
   #stopped = false;
+  #isSuspended = false;
   expiredCount = 0;
   /** Time for which the cluster was scaled to zero. The first promotion counts it against all leases. */
   elapsedMs = 0;
@@ -194,7 +195,7 @@ export class LeaseExpiry {
    */
   #revoke({ id, revokeIndex, deadlineMs }: Readonly<Lease>): void {
     const { lessor, proposer, node, appliedIndex } = this.#parts;
-    if (revokeIndex > appliedIndex()) return;
+    if (revokeIndex > appliedIndex() || (this.#isSuspended && deadlineMs === 0)) return;
     const isFirst = revokeIndex === 0;
     const pendingIndex = isFirst ? this.pending.lastRevocationOf(id) : 0;
     if (pendingIndex > appliedIndex()) {
@@ -260,6 +261,11 @@ export class LeaseExpiry {
       this.#checkpointIndex = node.lastIndex();
     }
     return true;
+  }
+
+  /** Ends revocations, because clients can no longer renew their leases here. Deadlines and checkpoints continue. */
+  suspend(): void {
+    this.#isSuspended = true;
   }
 
   stop(): void {

@@ -44,6 +44,8 @@ class Bench {
   /** Member that answers questions, or null if answers are lost. */
   remote: Bench | null = null;
   asked = 0;
+  voters = [];
+  transfers = [];
 
   constructor(clock: SimClock, memberId: bigint) {
     this.clock = clock;
@@ -59,6 +61,8 @@ class Bench {
           return result;
         },
         matchOf: (id) => this.matches.get(id) ?? -1,
+        voters: () => this.voters,
+        transferLeadership: (target) => this.transfers.push(target),
       },
       wake: () => {},
       queue: this.queue,
@@ -243,4 +247,28 @@ test("bytes that are no change are refused", () => {
   });
   expect(statuses).toEqual([3]);
   expect(leader.proposed.length).toBe(0);
+});
+
+const removalOf = (id) => ({ change: "remove", member: { ...member, id } });
+
+test.each([
+  [[1n, 2n], 1n, [2n]],
+  [[1n, 2n], 2n, []],
+  [[1n, 2n, 3n], 1n, []],
+])("the leader of %p tries one handover at most, and then removes %p", (voters, id, transfers) => {
+  const { follower, leader } = following();
+  Object.assign(leader, { voters, results: ["transferring", "transferring", 1] });
+  follower.propose(removalOf(id));
+  follower.pass(1000);
+  expect([leader.transfers, leader.proposed.length]).toEqual([transfers, 1]);
+});
+
+test.each([
+  [2n, { members: [member] }],
+  [9n, null],
+])("a member that is told of its own removal answers the removal of %p with %p", (id, outcome) => {
+  const { follower } = following();
+  follower.propose(removalOf(id));
+  follower.proposer.confirmOwnRemoval([member, { ...member, id: 2n }]);
+  expect(follower.outcome).toEqual(outcome);
 });

@@ -53,6 +53,9 @@ export interface MembershipRaft {
   proposeMembershipChange(change: MembershipChange, data: Uint8Array): ProposeResult;
   /** Returns the last index up to which a member's log agrees with the leader's; -1 if unknown. */
   matchOf(member: bigint): number;
+  voters(): readonly bigint[];
+  /** Proposals are refused until the target leads, or for an election timeout. */
+  transferLeadership(target: bigint): void;
 }
 
 export interface MembershipProposerParts {
@@ -88,6 +91,9 @@ const READY_SHARE = 0.9;
 export class LogMembershipProposer implements MembershipProposer {
   readonly #parts: MembershipProposerParts;
   readonly #origin: number;
+  /** IDs of the waiting requests that remove this member. */
+  readonly #ownRemovals = new Set<number>();
+  #handoverMs = Number.NEGATIVE_INFINITY;
 
   constructor(parts: MembershipProposerParts) {
     this.#parts = parts;
@@ -99,20 +105,30 @@ export class LogMembershipProposer implements MembershipProposer {
   }
 
   proposeChange({ change, member }: MembershipRequest, waiter: MembershipWaiter): void {
-    const { queue, learnersMax } = this.#parts;
+    const { queue, learnersMax, raft } = this.#parts;
     let isWaiting = true;
     const requestId = queue.register({
       succeed: (reply: MembershipReply) => {
         isWaiting = false;
+        this.#ownRemovals.delete(requestId);
         waiter.succeed(reply);
       },
       fail: (error) => {
         isWaiting = false;
+        this.#ownRemovals.delete(requestId);
         waiter.fail(error);
       },
     });
+    if (change === "remove" && member.id === raft.memberId) this.#ownRemovals.add(requestId);
     const entry = { change, member, learnersMax, origin: this.#origin, requestId };
     this.#attempt(entry, encodeMembershipEntry(entry), () => isWaiting);
+  }
+
+  /** Called when a peer reports this member's removal. The leader then no longer tells it that the entry is committed. */
+  confirmOwnRemoval(members: readonly Member[]): void {
+    const { queue, raft } = this.#parts;
+    const reply: MembershipReply = { members: members.filter(({ id }) => id !== raft.memberId) };
+    for (const requestId of this.#ownRemovals) queue.take(requestId)?.succeed(reply as never);
   }
 
   #attempt(entry: MembershipEntry, data: Uint8Array, isWaiting: () => boolean): void {
@@ -142,6 +158,7 @@ export class LogMembershipProposer implements MembershipProposer {
     const { raft, wake } = this.#parts;
     if (!raft.isLeader()) return "not-now";
     const { change, member } = entry;
+    if (change === "remove" && member.id === raft.memberId) this.#handOver();
     const refused = change === "promote" ? this.#refusalToPromote(member.id) : null;
     if (refused !== null) return refused;
     const kind = change === "promote" ? "add-voter" : change;
@@ -150,6 +167,18 @@ export class LogMembershipProposer implements MembershipProposer {
     if (typeof result === "number" || result === "forwarded") return "taken";
     if (result === "last-voter") return errMemberNotEnoughStarted;
     return result === "no-member-named" ? errMemberNotFound : "not-now";
+  }
+
+  /**
+   * The last of two voters cannot be elected unless it knows that the leader's removal is committed, so it should commit
+   * that itself. The retries of a request begin no further transfer, so the removal proceeds if this one fails.
+   */
+  #handOver(): void {
+    const { raft, clock, timeoutMs } = this.#parts;
+    const others = raft.voters().filter((id) => id !== raft.memberId);
+    if (others.length !== 1 || clock.monotonicMs() - this.#handoverMs < timeoutMs) return;
+    this.#handoverMs = clock.monotonicMs();
+    raft.transferLeadership(others[0]!);
   }
 
   #refusalToPromote(id: bigint): EtcdError | null {

@@ -42,6 +42,8 @@ export function buildMembership(options: MemberOptions, core: CoreParts, parts: 
       leader: () => node.leader(),
       proposeMembershipChange: (change, data) => raft.proposeMembershipChange(change, data),
       matchOf: (member) => raft.matchOf(member),
+      voters: () => raft.configuration.voters,
+      transferLeadership: (target) => raft.transferLeadership(target),
     },
     wake,
     timeoutMs,
@@ -81,6 +83,8 @@ export function buildMembership(options: MemberOptions, core: CoreParts, parts: 
       : null;
   if (manager !== null) parts.add(manager);
   const isLearner = () => raft.configuration.learners.includes(memberId);
+  const confirmOwnRemoval = (): void =>
+    logMembershipProposer.confirmOwnRemoval(membership.members());
 
-  return { membershipProposer, cluster, handOver, manager, isLearner };
+  return { membershipProposer, confirmOwnRemoval, cluster, handOver, manager, isLearner };
 }

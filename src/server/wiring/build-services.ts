@@ -56,11 +56,8 @@ export function buildServices(
     parts.add(new HistoryWarning({ store, account, hasRetention, logger: options.logger }));
   }
   const { kv, watch, lease, history } = buildDataServices(options, core, upkeep, spaceParts, parts);
-  const { membershipProposer, cluster, handOver, manager, isLearner } = buildMembership(
-    options,
-    core,
-    parts,
-  );
+  const { membershipProposer, confirmOwnRemoval, cluster, handOver, manager, isLearner } =
+    buildMembership(options, core, parts);
   const isCorrupt = (): boolean => core.corruption.cause !== null;
   const leadership = new LeadershipPolicy({ ...core.progress, handOver, disks, isCorrupt });
   core.fitness.onTick((fitness) => leadership.update(fitness));
@@ -116,6 +113,7 @@ export function buildServices(
     diskRelief,
     prefixQuotas,
     membershipProposer,
+    confirmOwnRemoval,
     leadership,
     manager,
     services,

@@ -33,6 +33,11 @@ export class Member {
   readonly options: MemberOptions;
   readonly parts: MemberParts;
   /**
+   * Called for the messages that a member without an archive drops because it has never had peers. `leadingTerm` is 0
+   * unless they come from a leader.
+   */
+  onUnknownPeer: (peer: bigint, leadingTerm: number) => void = () => {};
+  /**
    * False while this member still compares its data with that of other members. Until then it drops
    * raft's messages.
    */
@@ -88,6 +93,11 @@ export class Member {
     return this.state.storage.memberId;
   }
 
+  /** Whether the member exchanges Raft messages. */
+  get takesPart(): boolean {
+    return this.#takesPart && !this.#stopped;
+  }
+
   get clusterId(): bigint {
     return this.state.storage.clusterId;
   }
@@ -125,7 +135,9 @@ export class Member {
           parts.held.review();
         },
         beginSnapshot: (transfer) =>
-          this.#takesPart && !parts.divergence.hasDiverged(transfer.message.from)
+          this.#takesPart &&
+          !parts.divergence.hasDiverged(transfer.message.from) &&
+          !this.#isForeign(transfer.message.from)
             ? parts.snapshotReceiver.begin(transfer)
             : null,
         request: (from, request, body, respond) =>
@@ -133,7 +145,10 @@ export class Member {
         // Until this member has followed a leader, the removal may belong to a history that the others do not share.
         vouchesForRemovals: () =>
           parts.node.leaderChanges > 0 && parts.divergence.rejection === null,
-        removed: () => options.onRemoved(),
+        removed: () => {
+          parts.confirmOwnRemoval();
+          options.onRemoved();
+        },
       });
       this.#updatePeers();
       if (storage.isNew) {
@@ -150,11 +165,8 @@ export class Member {
 
   #receive(messages: readonly Message[]): void {
     if (!this.#takesPart || this.parts.divergence.hasDiverged(messages[0]!.from)) return;
-    if (this.#isFromForeignMember(messages)) {
-      const fromLeader = messages.find(({ kind }) => kind === "append" || kind === "heartbeat");
-      if (fromLeader === undefined) return;
-      this.disconnect();
-      this.parts.fence.splitGuard!.onForeignLeader(fromLeader.from);
+    if (this.#isForeign(messages[0]!.from)) {
+      this.#onForeignMessages(messages);
       return;
     }
     try {
@@ -168,15 +180,29 @@ export class Member {
   }
 
   /**
-   * Returns whether an unknown member has contacted a single member with an archive. The single member's state may be
-   * from before that member joined, so their logs must not be mixed.
+   * Returns whether an unknown member has contacted a single member that has an archive or has never had peers. The
+   * single member's state may be from before that member joined, so their logs must not be mixed.
    */
-  #isFromForeignMember(messages: readonly Message[]): boolean {
+  #isForeign(sender: bigint): boolean {
     const { raft } = this.node;
-    if (this.parts.fence.splitGuard === null || this.options.isSelfManaged === true) return false;
+    const { membership } = this.state;
     if (!raft.isAlone() || raft.role === "follower") return false;
-    for (const { from } of messages) if (!this.state.membership.hasHad(from)) return true;
-    return false;
+    if (this.options.isSelfManaged === true || membership.hasHad(sender)) return false;
+    return this.parts.fence.splitGuard !== null || membership.hasOnlyHad(this.memberId);
+  }
+
+  #onForeignMessages(messages: readonly Message[]): void {
+    const { node } = this;
+    const { splitGuard } = this.parts.fence;
+    const fromLeader = messages.find(({ kind }) => kind === "append" || kind === "heartbeat");
+    if (splitGuard === null) {
+      // Until the whole log is applied, one of its entries may still add the sender.
+      if (node.isLeader() && node.appliedIndex() >= node.raft.termStartIndex)
+        this.onUnknownPeer(messages[0]!.from, fromLeader?.term ?? 0);
+    } else if (fromLeader !== undefined) {
+      this.disconnect();
+      splitGuard.onForeignLeader(fromLeader.from);
+    }
   }
 
   /** Ends all communication with other members. The member can only be stopped afterwards. */
@@ -277,7 +303,10 @@ export class Member {
    */
   handOver(done: () => void): void {
     this.parts.manager?.stop();
-    this.parts.leadership.handOver(done);
+    this.parts.leadership.handOver(() => {
+      this.parts.leaseExpiry.suspend();
+      done();
+    });
   }
 
   /** Writes the pending lines of the audit log, for a process that ends at once. */

@@ -25,6 +25,11 @@ export class MemberTable {
     return this.#removed.has(id);
   }
 
+  /** Returns whether this is the only member, and no other was ever removed. */
+  hasOnlyHad(id: bigint): boolean {
+    return this.#members.size === 1 && this.#removed.size === 0 && this.#members.has(id);
+  }
+
   /** Returns whether an id is that of a current or a removed member. */
   hasHad(id: bigint): boolean {
     return this.#members.has(id) || this.#removed.has(id);

@@ -11,6 +11,12 @@ export interface Markers {
   readonly hasJoined: boolean;
   /** --force-new-cluster has separated the member from its timeline, and it has no other timeline yet. */
   readonly isForkPending: boolean;
+  /** The latest start had --force-new-cluster. */
+  readonly wasForced: boolean;
+  /** That flag was found to be forgotten, and the member has not started without it since. */
+  readonly isForceRefused: boolean;
+  /** The member has never had peers, but the leader of a larger cluster has listed it. */
+  readonly isSplit: boolean;
 }
 
 const FILES: Record<keyof Markers, string> = {
@@ -18,16 +24,25 @@ const FILES: Record<keyof Markers, string> = {
   isCutOver: "cut-over",
   hasJoined: "archive.joined",
   isForkPending: "archive.fork",
+  wasForced: "forced",
+  isForceRefused: "forced.refused",
+  isSplit: "split-from-cluster",
 };
 
+export function markerPath(dataDirectory: string, marker: keyof Markers): string {
+  return `${dataDirectory}/member/${FILES[marker]}`;
+}
+
 export function readMarkers(dataDirectory: string, disk: Disk): Markers {
-  const has = (marker: keyof Markers): boolean =>
-    disk.exists(`${dataDirectory}/member/${FILES[marker]}`);
+  const has = (marker: keyof Markers): boolean => disk.exists(markerPath(dataDirectory, marker));
   return {
     followsEtcd: has("followsEtcd"),
     isCutOver: has("isCutOver"),
     hasJoined: has("hasJoined"),
     isForkPending: has("isForkPending"),
+    wasForced: has("wasForced"),
+    isForceRefused: has("isForceRefused"),
+    isSplit: has("isSplit"),
   };
 }
 

@@ -14,6 +14,11 @@ export function recordRestoredRevision(disk: Disk, walDirectory: string, revisio
   disk.syncDirectory(walDirectory);
 }
 
+/** Returns whether an offline restore has created this log. */
+export function wasRestored(disk: Disk, walDirectory: string): boolean {
+  return disk.list(walDirectory).some((name) => name.startsWith(PREFIX));
+}
+
 /** Throws DatabaseDamage if the database is older than the snapshot that the log continues. */
 export function checkRestoredRevision(disk: Disk, walDirectory: string, database: Database): void {
   const name = disk.list(walDirectory).find((each) => each.startsWith(PREFIX));

@@ -1,0 +1,155 @@
+// Mistakes with disks and flags, and planned changes, in a cluster that has grown from one member.
+import { describe, expect, spyOn, test } from "bun:test";
+import { clearMarker } from "../../../src/storage/index.ts";
+import { recordRestoredRevision } from "../../../src/storage/start/restored-revision.ts";
+import { expectNoViolation, runOnStage } from "../archive/stage-run.ts";
+import { DATA_DIRECTORY } from "../supervised-member.ts";
+import { Cluster } from "./cluster.ts";
+
+const FORCED = { "force-new-cluster": true };
+
+/** Members that fail stay down, and their errors are collected. */
+function withCluster({ size = 3, flags = {} }, scenario) {
+  const run = async (stage) => {
+    const cluster = new Cluster(stage, { size: 1 });
+    const { site } = cluster;
+    const [first] = cluster.machines;
+    const errors = [];
+    site.mayExit = (machine, error) => {
+      machine.isDeployed = false;
+      return errors.push(error.message) > 0;
+    };
+    // The histories do differ here.
+    site.onOpen = (member) => delete member.parts.divergence.records.add;
+    first.flags = flags;
+    await cluster.start();
+    await cluster.growTo(size);
+    await cluster.write();
+    // A member asks only the peers in its --initial-cluster.
+    site.remoteCluster = () => undefined;
+    /** Starts machines, and returns the error of the first member, or whether it serves. */
+    const start = async (machines = [first], waitMs = 10_000) => {
+      for (const machine of machines) site.deploy(machine, 0);
+      await stage.sleep(waitMs);
+      return errors.pop() ?? first.instance.isServing;
+    };
+    await scenario({ cluster, site, stage, first, peers: cluster.machines.slice(1), start });
+  };
+  expectNoViolation(runOnStage({ seed: 1 }, (stage) => ({ run: () => run(stage) })));
+}
+
+describe("the first member without its data", () => {
+  const REMEDIES = /To rejoin, run cairn ctl member replace .* To keep this data/;
+
+  test("stops when the leader lists it, and stays stopped until its data is chosen", () =>
+    withCluster({}, async ({ cluster, first, peers, start }) => {
+      await cluster.elect(peers[0]);
+      cluster.wipe([first]);
+      expect(await start([first], 2000)).toMatch(REMEDIES);
+      cluster.machines = peers;
+      await cluster.check();
+      await cluster.stop(peers);
+      expect(await start()).toMatch(REMEDIES);
+      cluster.site.onStart = ({ disk }) => clearMarker(DATA_DIRECTORY, "isSplit", disk);
+      expect(await start()).toBe(true);
+    }));
+
+  test("stops even if it cannot ask the leader", () =>
+    withCluster({}, async ({ cluster, site, first, start }) => {
+      cluster.wipe([first]);
+      site.serving = () => [];
+      expect(await start()).toMatch(REMEDIES);
+    }));
+
+  test("serves until its peers have a quorum, although one of them still leads at first", () =>
+    withCluster({}, async ({ cluster, site, first, peers, start }) => {
+      await cluster.elect(peers[0]);
+      await cluster.stop([peers[1]]);
+      cluster.wipe([first]);
+      const noQuorum = spyOn(site, "serving").mockReturnValue([]);
+      expect(await start()).toBe(true);
+      noQuorum.mockRestore();
+      expect(await start([peers[1]])).toMatch(REMEDIES);
+    }));
+
+  test.each([
+    ["offline", ({ options }) => recordRestoredRevision(options.disk, options.walDirectory, 0)],
+    [
+      "live",
+      ({ state }) => Object.defineProperty(state.membership.restores, "last", { value: {} }),
+    ],
+  ])("keeps leading after a restore (%s)", (_kind, markRestored) =>
+    withCluster({}, async ({ cluster, first, peers, start }) => {
+      await cluster.stop(peers);
+      cluster.wipe([first]);
+      await start([first], 1000);
+      const { member } = first.instance;
+      markRestored(member);
+      expect(await start(peers)).toBe(true);
+      expect([member.node.isLeader(), member.node.term()]).toEqual([true, 2]);
+    }),
+  );
+});
+
+describe("--force-new-cluster", () => {
+  const REFUSAL = /still set from the previous start/;
+  const memberCount = ({ instance }) => instance.member.state.membership.count();
+
+  test("is refused once it is forgotten, until one start without it", () =>
+    withCluster({ flags: FORCED }, async ({ cluster, first, peers, start }) => {
+      // The database lacks the latest member, and the peers need an election.
+      first.instance.kill();
+      expect(await start()).toMatch(REFUSAL);
+      await cluster.stop(peers);
+      expect(await start()).toMatch(REFUSAL);
+      first.flags = {};
+      await cluster.start();
+      await cluster.check();
+      await cluster.stop([first]);
+      first.flags = FORCED;
+      expect(await start([first], 1000)).toBe(true);
+      expect(memberCount(first)).toBe(1);
+    }));
+
+  test.each([
+    [1, 1000],
+    [3, 10_000],
+  ])("works twice in a row if none of %d members has a leader", (size, waitMs) =>
+    withCluster({ size, flags: FORCED }, async ({ cluster, first, start }) => {
+      await cluster.stop();
+      expect(await start([first], waitMs)).toBe(true);
+      expect(memberCount(first)).toBe(1);
+    }),
+  );
+});
+
+test.each([0, 1])("the leader of two is removed through member %d by its successor", (at) =>
+  withCluster({ size: 2 }, async ({ cluster, first, peers: [other] }) => {
+    const request = { ID: first.instance.member.memberId };
+    const remove = (api, call) => api.cluster.memberRemove(request, call);
+    const proposed = spyOn(other.instance.member.node.raft, "proposeMembershipChange");
+    const { members } = await cluster.call(remove, cluster.machines[at].instance);
+    expect(members.map(({ name }) => name)).toEqual([other.name]);
+    expect(proposed).toHaveBeenCalled();
+    cluster.keepOnly(other);
+    await cluster.write();
+  }),
+);
+
+test("a member that is waiting for its last calls revokes no lease", () =>
+  withCluster({ size: 1 }, async ({ cluster, stage, first }) => {
+    await cluster.call(({ lease }, call) => lease.leaseGrant({ ID: 7n, TTL: 3 }, call));
+    first.instance.running.listeners.client[0].stop = () => stage.sleep(6000);
+    await cluster.stop();
+    await cluster.start();
+    expect(first.instance.member.state.lessor.count()).toBe(1);
+  }));
+
+test("the exit of a peer makes its next process get the whole summary of the history", () =>
+  withCluster({ size: 2 }, async ({ cluster, stage, first, peers }) => {
+    const { memberId } = peers[0].instance.member;
+    const onDown = spyOn(first.instance.member.parts.divergence, "onDown");
+    await cluster.stop(peers);
+    await stage.sleep(2000);
+    expect(onDown).toHaveBeenCalledWith(memberId);
+  }));
