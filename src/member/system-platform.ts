@@ -60,7 +60,7 @@ export async function startMember(
     disk: new BunDisk(),
     prepare: (request) => {
       if (request.previous === "cut-over") currentPeers = membersOfCairn;
-      return createEnvironment(request, host, currentPeers);
+      return createEnvironment(request, host, currentPeers, config["force-new-cluster"]);
     },
     createStandInListeners: async (request) => standInListeners(request, processPartsOf(host)),
   };
@@ -81,6 +81,7 @@ async function createEnvironment(
   { config: given, policy, onRemoved }: StartRequest,
   host: MemberHost,
   findPeers: FindPeers,
+  hasForceFlag: boolean,
 ): Promise<Environment> {
   const parts = processPartsOf(host);
   const { log, sockets } = parts;
@@ -120,6 +121,7 @@ async function createEnvironment(
         ...host,
         config,
         rejectsForeignPages: policy.rejectsForeignPages,
+        hasForceFlag,
         member: edge,
         transport,
         certificates,

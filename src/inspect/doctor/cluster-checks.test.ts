@@ -6,6 +6,7 @@ import { AlarmType } from "../../api/index.ts";
 import { CLUSTER_CHECKS, diagnose } from "./cluster-checks.ts";
 import type { ClusterFacts, MemberFacts } from "./cluster-facts.ts";
 import { findingsOf } from "./finding.ts";
+import { inconclusiveChecks } from "./inconclusive.ts";
 import type { ArchiveReport, MemberReport } from "./member-report.ts";
 import { clusterSummary } from "./summary.ts";
 
@@ -964,7 +965,9 @@ test.each([
 test("a summary says what matters most", () => {
   const said = (changes: Partial<ClusterFacts>, ledSeconds: number | null = 4 * DAY_SECONDS) =>
     clusterSummary(cluster(changes), findingsOf(CLUSTER_CHECKS, cluster(changes)), ledSeconds);
-  expect(said({})).toBe("All is well: 3 members, and m2 has been the leader for 4 days.");
+  expect(said({ members: [1, 2, 3].map((id) => linked(id, {})) })).toBe(
+    "All is well: 3 members, and m2 has been the leader for 4 days.",
+  );
   expect(said({ members: [member(2)] }, 61)).toBe(
     "All is well: 1 member, and m2 has been the leader for 1 minute.",
   );
@@ -1031,4 +1034,31 @@ test.each([
   const members = reports.map((each, at) => member(at + 1, { report: { ...REPORT, ...each } }));
   const findings = CLUSTER_CHECKS.find(({ name }) => name === "room").look(cluster({ members }));
   expect(findings.map(({ severity }) => severity)).toEqual(severities);
+});
+
+const TIMED_OUT = { probeProblem: { memberId: "3", error: "i/o timeout", cause: "timeout" } };
+
+test.each([
+  [{}, {}, undefined],
+  [{}, { pendingTests: ["connections"] }, "new peer connections has not finished on m1"],
+  [{}, { pendingTests: ["files"] }, "the data files has not finished on m1"],
+  [{}, { links: undefined }, "Not all peer connections were tested"],
+  [{}, { hasForceFlag: true }, "m1 was started with --force-new-cluster"],
+  [{ isConnected: false }, { uptimeSeconds: 1 }, "Not all peer connections of m1"],
+  [TIMED_OUT, { tickDelayMs: 60 }, "New connections from m1 to m3 timed out"],
+])("the link %j and the report %j leave open: %s", (link, rest, note) => {
+  const facts = cluster({ members: [linked(1, link, rest), linked(2, {}), linked(3, {})] });
+  const findings = diagnose(facts).filter(({ severity }) => severity !== "note");
+  expect(findings).toEqual([]);
+  expect(inconclusiveChecks(facts, findings)).toEqual(note ? [expect.stringContaining(note)] : []);
+  expect(clusterSummary(facts, findings, null).startsWith("All is well")).toBe(note === undefined);
+});
+
+test("a single member that unknown peers list is a risk, and its force flag is not", () => {
+  const own = { ...REPORT, hasForceFlag: true, unknownPeerUrls: ["http://m1:2380"] };
+  const facts = cluster({ members: [member(2, { report: own })] });
+  expect(diagnose(facts)).toMatchObject([
+    { severity: "risk", what: expect.stringContaining("http://m1:2380") },
+  ]);
+  expect(inconclusiveChecks(facts, [])).toEqual([]);
 });

@@ -31,6 +31,12 @@ export interface EndpointView {
   readonly memberIds: readonly bigint[];
 }
 
+export interface MemberCopies {
+  /** In hexadecimal. */
+  readonly memberId: string;
+  readonly endpoints: readonly string[];
+}
+
 export interface PrefixFacts {
   /** The largest prefixes, in descending order. Their sizes are estimates. */
   readonly prefixes: readonly SpaceUse[];
@@ -41,6 +47,8 @@ export interface PrefixFacts {
 export interface ClusterFacts {
   /** Views of the given endpoints and of the members that respond. */
   readonly views: Fact<readonly EndpointView[]>;
+  /** Members for which separate processes respond, with one given endpoint for each process. */
+  readonly copies?: readonly MemberCopies[];
   readonly nowMs: number;
   readonly members: readonly MemberFacts[];
   /** Whether etcd runs the voters. It knows neither name nor client URL of a `cairn follow`. */

@@ -1,5 +1,11 @@
 export { CLUSTER_CHECKS, diagnose } from "./cluster-checks.ts";
-export type { ClusterFacts, EndpointView, MemberFacts, PrefixFacts } from "./cluster-facts.ts";
+export type {
+  ClusterFacts,
+  EndpointView,
+  MemberCopies,
+  MemberFacts,
+  PrefixFacts,
+} from "./cluster-facts.ts";
 export { isConnectedToAPeer } from "./connectivity.ts";
 export { CHECK_DISK } from "./disk-checks.ts";
 export { expiryDate, expiryName } from "./expiry-name.ts";
@@ -11,6 +17,7 @@ export {
   needsAction,
   withWarnings,
 } from "./finding.ts";
+export { inconclusiveChecks } from "./inconclusive.ts";
 export { type Buckets, latenciesOf } from "./latencies.ts";
 export {
   type ArchiveReport,
@@ -20,6 +27,7 @@ export {
   type MemberReport,
   type OwnReport,
   ownReport,
+  SELF_TEST_WAIT_MS,
   UNKNOWN,
 } from "./member-report.ts";
 export { lostQuorumFinding, noLeaderFinding } from "./quorum-checks.ts";

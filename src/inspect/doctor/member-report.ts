@@ -15,6 +15,9 @@ function fact<Schema extends z.ZodMiniType>(schema: Schema): z.ZodMiniType<Fact<
   return z.catch(z.optional(schema), UNKNOWN);
 }
 
+/** A report waits no longer than this for the member's tests, so that its caller does not time out. */
+export const SELF_TEST_WAIT_MS = 2500;
+
 const number = fact(z.number());
 const boolean = fact(z.boolean());
 const problem = z.object({
@@ -145,6 +148,12 @@ export const ownReport = z.object({
   removedCount: number,
   /** Members that it removed by forcing a new cluster, although they were running. */
   forcedOutIds: fact(z.array(JSON_ID)),
+  /** Peer URLs of the members that list it, although it has never had peers. */
+  unknownPeerUrls: fact(z.array(z.string())),
+  /** Whether its process was started with --force-new-cluster. */
+  hasForceFlag: boolean,
+  /** The tests that had no result when it made this report. */
+  pendingTests: fact(z.array(z.enum(["connections", "files", "reads"]))),
 
   peerProblems: fact(z.array(problem)),
   links: fact(z.array(link)),

@@ -11,10 +11,40 @@ export const oneCluster: Check<ClusterFacts> = {
     const { views = [] } = facts;
     return (
       differentIds(views) ??
-      differentHistories(views) ?? [...foreignPeers(facts), ...forcedOut(facts)]
+      differentHistories(views) ?? [
+        ...copiesOf(facts),
+        ...unknownPeers(facts),
+        ...foreignPeers(facts),
+        ...forcedOut(facts),
+      ]
     );
   },
 };
+
+function copiesOf({ copies = [] }: ClusterFacts): Finding[] {
+  return copies.map(({ memberId, endpoints }) => ({
+    severity: "fault",
+    what: `Separate stores respond with the member ID ${memberId} at ${endpoints.join(" and ")}.`,
+    remedy:
+      "A data directory was copied, or the members were restored or bootstrapped without their own " +
+      "--name, --initial-advertise-peer-urls and --initial-cluster. Keep one store, save any writes " +
+      "that you need from the others, and add those as new members with empty data directories.",
+  }));
+}
+
+/** The member keeps serving if it was restored, or while those peers have no quorum. */
+function unknownPeers(facts: ClusterFacts): Finding[] {
+  return reporting(facts).flatMap((member): Finding[] => {
+    const urls = member.report.unknownPeerUrls ?? [];
+    if (urls.length === 0) return [];
+    const name = nameOf(member);
+    const what = `${name} runs alone, but members of a larger cluster with the same ID list it (${urls.join(", ")}).`;
+    const remedy =
+      `If ${name} has the right data, stop those members permanently. Otherwise, stop ${name}, ` +
+      "make sure that the others have a quorum, and replace it there with an empty data directory.";
+    return [{ severity: "risk", what, remedy }];
+  });
+}
 
 /** A member that has lost its disk can start an empty cluster, which looks healthy from within. */
 function foreignPeers(facts: ClusterFacts): Finding[] {

@@ -53,6 +53,8 @@ interface Failure {
   readonly to: MemberFacts;
   readonly problem: PeerProblem;
   readonly remedy: string;
+  /** Whether an overload may be the only cause. */
+  readonly isDoubtful?: boolean;
 }
 
 export const peers: ClusterCheck = {
@@ -70,7 +72,9 @@ export const peers: ClusterCheck = {
     return [
       ...byTarget(failures).map(findingOf),
       ...brokenLinkFindings(broken).map((finding) => ({ ...finding, isSymptom: hasLoss })),
-      ...byTarget(probeFailuresOf(facts)).map(probeFindingOf),
+      ...byTarget(probeFailuresOf(facts).filter(({ isDoubtful }) => !isDoubtful)).map(
+        probeFindingOf,
+      ),
     ];
   },
 };
@@ -92,10 +96,18 @@ function probeFailuresOf(facts: ClusterFacts): Failure[] {
         isLossy(link) ||
         isCongested(link, from.report, to.report) ||
         [from.report, to.report].some(isShortOfCpu);
-      return isOverloaded && causeOf(problem) === "timeout" && !problem.moved
-        ? []
-        : [{ from, to, problem, remedy: remedyOf(problem, facts) }];
+      const isDoubtful = isOverloaded && causeOf(problem) === "timeout" && !problem.moved;
+      return [{ from, to, problem, remedy: remedyOf(problem, facts), isDoubtful }];
     }),
+  );
+}
+
+/** Describes the new connections that have timed out, for which an overload may be the only cause. */
+export function doubtfulDials(facts: ClusterFacts): string[] {
+  return byTarget(probeFailuresOf(facts).filter(({ isDoubtful }) => isDoubtful)).map(
+    (failures) =>
+      `New connections from ${namesOf(failures.map(({ from }) => from))} to ${nameOf(failures[0]!.to)} ` +
+      "timed out. That may be due to load, but check the firewall before you restart a member.",
   );
 }
 

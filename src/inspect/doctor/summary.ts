@@ -1,6 +1,7 @@
 /** Describes the state of a cluster in one sentence or two. */
 import type { ClusterFacts } from "./cluster-facts.ts";
 import type { Finding } from "./finding.ts";
+import { inconclusiveChecks } from "./inconclusive.ts";
 
 const UNITS = [
   ["day", 24 * 3600],
@@ -10,12 +11,15 @@ const UNITS = [
 
 /** `ledSeconds` tells how long the leader has led; null where it is not known. */
 export function clusterSummary(
-  { members, hasQuorum }: ClusterFacts,
+  facts: ClusterFacts,
   findings: readonly Finding[],
   ledSeconds: number | null,
 ): string {
+  const { members, hasQuorum } = facts;
   const [first] = findings;
   if (first === undefined) {
+    const [doubt] = inconclusiveChecks(facts, findings);
+    if (doubt !== undefined) return `No problems were found in what could be checked. ${doubt}`;
     const known = members.find(({ report }) => report !== null)?.report?.leader;
     const leader = members.find(({ id }) => id === known)?.name;
     const led =

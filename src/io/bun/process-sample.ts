@@ -57,7 +57,9 @@ function ownStat(): readonly string[] | undefined {
 function startSeconds(stat: readonly string[] | undefined): number {
   const boot = /^btime (\d+)/m.exec(attempt(() => readFileSync("/proc/stat", "utf8")) ?? "")?.[1];
   if (boot === undefined || stat === undefined) return performance.timeOrigin / 1000;
-  return Number(boot) + Number(stat[19]) / CLOCK_TICKS_PER_SECOND;
+  // `doctor` tells processes apart by this time, so it must differ for two that start within one tick.
+  const withinTick = (performance.timeOrigin / 1000) % (1 / CLOCK_TICKS_PER_SECOND);
+  return Number(boot) + Number(stat[19]) / CLOCK_TICKS_PER_SECOND + withinTick;
 }
 
 /** Reads a counter from a line of names and a line of numbers. */

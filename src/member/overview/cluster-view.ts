@@ -13,6 +13,7 @@ import {
   type Fact,
   needsPrefixes,
   type PrefixFacts,
+  SELF_TEST_WAIT_MS,
   UNKNOWN,
 } from "../../inspect/doctor/index.ts";
 import type { PeerAnswer } from "../../peer/index.ts";
@@ -22,7 +23,7 @@ import type { ExitNotices } from "./exit-notices.ts";
 import { decodeAnswer, encodeAnswer, type MemberAnswer } from "./member-answer.ts";
 import { overviewOf, type SeenMember } from "./overview-of.ts";
 import { ownAnswer } from "./own-answer.ts";
-import { SELF_TEST_WAIT_MS, SelfTest } from "./self-test.ts";
+import { SelfTest } from "./self-test.ts";
 
 /** After its self-test, a peer has one election timeout to respond, but the caller must not time out. */
 const ANSWER_MS_MAX = 4500;

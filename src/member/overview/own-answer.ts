@@ -72,9 +72,9 @@ function archiveReportOf(archive: ArchiveState): ArchiveReport {
 }
 
 export function ownAnswer(
-  { member, config, transport, certificates, clock, log }: EdgeParts,
+  { member, config, transport, certificates, clock, log, hasForceFlag }: EdgeParts,
   ledSeconds: number | null,
-  { isUpToDate, fileProblem }: SelfTest,
+  { isUpToDate, fileProblem, pending }: SelfTest,
   exits: ExitNotices,
 ): MemberAnswer {
   const sample = member.sample();
@@ -127,6 +127,11 @@ export function ownAnswer(
         config["force-new-cluster"] && transport instanceof SocketPeerTransport
           ? transport.dismissedAtStart()
           : [],
+      unknownPeerUrls: member.state.membership.hasOnlyHad(member.memberId)
+        ? transport.learnedPeers?.().flatMap(({ peerUrls }) => peerUrls)
+        : [],
+      hasForceFlag,
+      pendingTests: [...pending],
       peerProblems: peerProblemsOf({ member, config, transport }),
       diskFreeBytes: sample.diskFreeBytes,
       diskNeededBytes: sample.diskNeededBytes,

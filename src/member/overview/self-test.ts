@@ -1,7 +1,12 @@
 /** Tries a linearizable read, and what a restart would need: new peer connections, and the member's files. */
 import { constants, promises as files } from "node:fs";
 import { memberPaths } from "../../base/member-paths.ts";
-import { type Fact, UNKNOWN } from "../../inspect/doctor/index.ts";
+import {
+  type Fact,
+  type OwnReport,
+  SELF_TEST_WAIT_MS,
+  UNKNOWN,
+} from "../../inspect/doctor/index.ts";
 import { SocketPeerTransport } from "../../peer/index.ts";
 import type { EdgeParts } from "../network/edge-parts.ts";
 
@@ -11,15 +16,15 @@ const TIMEOUT_ELECTIONS = 2;
 const DIAL_TIMEOUT_MS_MIN = 2000;
 /** The default timeout of `cairn ctl`, so that the doctor reaches the same result. */
 const READ_TIMEOUT_MS_MIN = 5000;
-/** A report waits no longer than this, so that its caller does not time out. The next report has the result. */
-export const SELF_TEST_WAIT_MS = 2500;
+
+type TestName = NonNullable<OwnReport["pendingTests"]>[number];
 
 export class SelfTest {
   /** Whether the latest linearizable read succeeded in time. */
   isUpToDate: Fact<boolean> = UNKNOWN;
   fileProblem: Fact<string | null> = UNKNOWN;
+  readonly pending: Set<TestName> = new Set();
   readonly #parts: EdgeParts;
-  #isTestingFiles = false;
   #running: Promise<unknown> | null = null;
 
   constructor(parts: EdgeParts) {
@@ -36,21 +41,30 @@ export class SelfTest {
   #test(): Promise<unknown> {
     const { config, transport } = this.#parts;
     const timeoutMs = TIMEOUT_ELECTIONS * config["election-timeout"];
-    const dials =
+    const dial = async (): Promise<unknown> =>
       transport instanceof SocketPeerTransport &&
       transport.probeDials(Math.max(DIAL_TIMEOUT_MS_MIN, timeoutMs));
     return Promise.all([
-      dials,
-      this.#within(SELF_TEST_WAIT_MS, this.#testFiles()),
-      this.#read(Math.max(READ_TIMEOUT_MS_MIN, timeoutMs)),
+      this.#track("connections", dial),
+      this.#within(
+        SELF_TEST_WAIT_MS,
+        this.#track("files", () => this.#testFiles()),
+      ),
+      this.#track("reads", () => this.#read(Math.max(READ_TIMEOUT_MS_MIN, timeoutMs))),
     ]);
+  }
+
+  /** Runs a test, unless its previous run has not ended. */
+  async #track(name: TestName, test: () => Promise<unknown>): Promise<void> {
+    if (this.pending.has(name)) return;
+    this.pending.add(name);
+    await test().finally(() => this.pending.delete(name));
   }
 
   /** Open files keep working after they were deleted or lost their permissions. A hung disk occupies one thread. */
   async #testFiles(): Promise<void> {
     const { config, member } = this.#parts;
-    if (config["in-memory"] || this.#isTestingFiles) return;
-    this.#isTestingFiles = true;
+    if (config["in-memory"]) return;
     const { snapshotDirectory, databasePath, walDirectory } = memberPaths(
       config["data-dir"],
       config["wal-dir"],
@@ -64,7 +78,6 @@ export class SelfTest {
     } catch (error) {
       this.fileProblem = (error as Error).message;
     }
-    this.#isTestingFiles = false;
   }
 
   async #read(timeoutMs: number): Promise<void> {

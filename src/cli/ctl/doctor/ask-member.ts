@@ -10,15 +10,19 @@ import {
   type MemberReport,
   type OwnReport,
   ownReport,
+  SELF_TEST_WAIT_MS,
   UNKNOWN,
 } from "../../../inspect/doctor/index.ts";
 import { onlyWith } from "../endpoint-commands.ts";
 import { type MemberPage, memberPage } from "../member-page.ts";
 import { errorText, isLostAnswer, type Session } from "../session.ts";
-import { jsonPage } from "./json-pages.ts";
+import { jsonPage, type Page } from "./json-pages.ts";
 import { MetricsPage } from "./metrics-page.ts";
 import { reportOf } from "./report-from-metrics.ts";
 import { waitingOf } from "./waiting-members.ts";
+
+/** These requests last longer than a dial with an election timeout of 2.5 s. */
+const REPORT_REQUESTS_MAX = 3;
 
 export interface MemberResult
   extends Pick<MemberFacts, "problem" | "report" | "waiting" | "isSlow"> {
@@ -87,7 +91,7 @@ async function readMember(
   const status = await session.client.maintenance.status({}, session.bounded);
   // The request comes before the report, which then also shows what has held it up.
   const probe = await probeLeader(session, endpoint, status);
-  const vars = await jsonPage(session, endpoint, "/debug/vars", "?check-archive&reports=own");
+  let { vars, own } = await requestReport(session, id, endpoint);
   const variables = vars ?? {};
   const askedMs = clock.wallMs();
   const page = await memberPage(session, endpoint, "/metrics");
@@ -105,7 +109,6 @@ async function readMember(
     return { problem: `this URL leads to member ${other}`, report: null, isOtherMember: true };
   }
   const isOfEtcd = page.status === 200 && metrics.value("cairn_disk_stalled_seconds") === null;
-  let own: Fact<OwnReport> = ownReport.safeParse(variables.reports?.[hexId(id)]).data;
   if (own === UNKNOWN) {
     own = reportOf(status, metrics, variables, await jsonPage(session, endpoint, "/status"));
     unchecked.push(
@@ -122,6 +125,26 @@ async function readMember(
     clockAheadMs: aheadMs,
   };
   return { problem: null, report, isOfEtcd };
+}
+
+/** Repeats the request while the member is still testing new connections to its peers. */
+async function requestReport(
+  session: Session,
+  id: bigint,
+  endpoint: string,
+): Promise<{ vars: Fact<Page<"/debug/vars">>; own: Fact<OwnReport> }> {
+  const { clock } = session.context;
+  for (let count = 1; ; count++) {
+    const startMs = clock.monotonicMs();
+    const vars = await jsonPage(session, endpoint, "/debug/vars", "?check-archive&reports=own");
+    const own = ownReport.safeParse(vars?.reports?.[hexId(id)]).data;
+    // Releases before 0.10.0 show an unfinished test only by responding late.
+    if (own?.links?.length && clock.monotonicMs() - startMs >= SELF_TEST_WAIT_MS)
+      own.pendingTests ??= ["connections"];
+    const hasFailed = own?.links?.some(({ probeProblem }) => probeProblem);
+    if (!own?.pendingTests?.includes("connections") || hasFailed || count === REPORT_REQUESTS_MAX)
+      return { vars, own };
+  }
 }
 
 /**

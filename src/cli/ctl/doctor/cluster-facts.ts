@@ -18,6 +18,7 @@ import { onlyWith } from "../endpoint-commands.ts";
 import type { Session } from "../session.ts";
 import { askMember, relayedReports } from "./ask-member.ts";
 import { jsonPage } from "./json-pages.ts";
+import { findCopies } from "./member-copies.ts";
 
 /**
  * Collects the facts, and adds a sentence to `unchecked` for each source that cannot be read. Throws
@@ -75,6 +76,7 @@ export async function clusterFacts(session: Session, unchecked: string[]): Promi
   return {
     nowMs: context.clock.wallMs(),
     views: await views,
+    copies: await findCopies(session, responders, unchecked),
     members: members.map((each) => ({
       ...each,
       report: each.report ?? relayed.get(hexId(each.id)) ?? null,

@@ -13,6 +13,7 @@ import {
   connectionRemedy,
   diagnose,
   findingsOf,
+  inconclusiveChecks,
   type NamedFinding,
   needsAction,
   silenceRemedy,
@@ -115,7 +116,9 @@ async function checkCluster(session: Session, unchecked: string[]): Promise<Name
   const facts = await clusterFacts(session, unchecked);
   const canLogIn = facts.isAuthEnabled && facts.hasQuorum;
   const passwords = canLogIn ? await emptyPasswordFindings(session, unchecked) : [];
-  return [...diagnose(facts), ...passwords];
+  const findings = diagnose(facts);
+  unchecked.push(...inconclusiveChecks(facts, findings));
+  return [...findings, ...passwords];
 }
 
 /** A learner rejects the doctor's requests, so they go to a voter that it names, if one answers. */

@@ -1,0 +1,33 @@
+import { afterAll, expect, test } from "bun:test";
+import { cairnCommand } from "../../support/cairn-command.ts";
+import { CTL_TIMEOUTS, WAIT_MS } from "../../support/limits.ts";
+import { runProgram } from "../../support/run-program.ts";
+import { memberFlags, removeServerDirectories, start } from "../../support/server-process.ts";
+
+afterAll(removeServerDirectories);
+
+async function startWithSameId() {
+  const flags = await memberFlags();
+  await start([...flags, "--in-memory"]);
+  return flags.find((each) => each.startsWith("--listen-client-urls")).split("=")[1];
+}
+
+async function clusterFindings(...endpoints) {
+  const cmd = [
+    ...cairnCommand("ctl"),
+    "doctor",
+    "-w=json",
+    `--endpoints=${endpoints}`,
+    ...CTL_TIMEOUTS,
+  ];
+  const { findings } = JSON.parse((await runProgram({ cmd, limitMs: WAIT_MS })).stdout);
+  return findings.filter(({ check }) => check === "cluster");
+}
+
+test("doctor tells two stores with one member ID from two endpoints of one member", async () => {
+  const [one, other] = await Promise.all([startWithSameId(), startWithSameId()]);
+  expect(await clusterFindings(one, new URL(one).host)).toEqual([]);
+  expect(await clusterFindings(one, other)).toMatchObject([
+    { severity: "fault", what: expect.stringContaining(`at ${one} and ${other}`) },
+  ]);
+});
