@@ -18,7 +18,7 @@ export interface EdgeParts {
   readonly commandLine: readonly string[];
   /** See `Policy`. */
   readonly rejectsForeignPages?: boolean;
-  /** Whether the process has --force-new-cluster. In `config`, a recovery sets that flag too, and a restart clears it. */
+  /** Whether the process has --force-new-cluster. In `config`, a recovery sets it too, and a restart clears it. */
   readonly hasForceFlag?: boolean;
   readonly tracing: Tracing | null;
 }

@@ -124,7 +124,7 @@ export class LogMembershipProposer implements MembershipProposer {
     this.#attempt(entry, encodeMembershipEntry(entry), () => isWaiting);
   }
 
-  /** Called when a peer reports this member's removal. The leader then no longer tells it that the entry is committed. */
+  /** Called when a peer reports this member's removal. The leader may never tell it that the entry is committed. */
   confirmOwnRemoval(members: readonly Member[]): void {
     const { queue, raft } = this.#parts;
     const reply: MembershipReply = { members: members.filter(({ id }) => id !== raft.memberId) };
@@ -170,8 +170,8 @@ export class LogMembershipProposer implements MembershipProposer {
   }
 
   /**
-   * The last of two voters cannot be elected unless it knows that the leader's removal is committed, so it should commit
-   * that itself. The retries of a request begin no further transfer, so the removal proceeds if this one fails.
+   * The last of two voters cannot be elected unless it knows that the leader's removal is committed, so it should
+   * commit that itself. The retries of a request begin no further transfer, so the removal proceeds if this one fails.
    */
   #handOver(): void {
     const { raft, clock, timeoutMs } = this.#parts;
