@@ -67,6 +67,8 @@ export interface RestoredLog {
 }
 
 export interface Restored {
+  /** The last log object that was read; null if none follows the base. */
+  readonly end: Position | null;
   readonly timeline: string;
   readonly mark: Mark;
   readonly replay: ReplaySettings;
@@ -172,6 +174,7 @@ export async function restoreDatabase(
   }
   const { replay } = base;
   return {
+    end,
     timeline,
     mark,
     replay,

@@ -68,7 +68,9 @@ export const getCommand: Command<ControlContext> = {
         flags,
         GET_FLAGS.map(({ name }) => name),
       );
-      return withSession(context, flags, (session) => printTree(session, asked));
+      return withSession(context, flags, (session) => printTree(session, asked), {
+        readsBucket: true,
+      });
     }
     for (const name of ["depth", "separator"]) {
       if (flags.changed(name)) badArguments(`--${name} requires --tree`);
@@ -82,7 +84,7 @@ export const getCommand: Command<ControlContext> = {
     if (archiveFlag !== undefined && (moment === null || isNewest(moment))) {
       badArguments(`--${archiveFlag.name} requires --at with an earlier time or revision`);
     }
-    await withSession(context, flags, async (session) => {
+    const print = async (session: Session): Promise<void> => {
       const { client, printer, bounded } = session;
       const response =
         moment !== null
@@ -108,7 +110,8 @@ export const getCommand: Command<ControlContext> = {
       const { stdout } = context.io;
       const showsManagers = flags.flag("show-managed-fields");
       stdout.write(readableRecords(response.kvs, isList, showsManagers, stdout.isTTY === true));
-    });
+    };
+    await withSession(context, flags, print, { readsBucket: true });
   },
 };
 

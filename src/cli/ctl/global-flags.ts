@@ -17,7 +17,8 @@ export const GLOBAL_FLAGS: readonly FlagSpec[] = (
       name: "endpoints",
       kind: "list",
       default: "127.0.0.1:2379",
-      usage: "comma-separated endpoints of the members, or the directory of an embedded store",
+      usage:
+        "comma-separated endpoints of the members, or the directory or bucket of an embedded store",
     },
     boolFlag("debug", "write client debug logs to standard error"),
     {

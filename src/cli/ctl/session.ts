@@ -56,6 +56,8 @@ export interface SessionOptions {
   readonly allowsEmptyPassword?: boolean;
   /** Whether only the member limits the size of requests, even under the name etcdctl, unless the user sets a limit. */
   readonly sendsAnySize?: boolean;
+  /** Whether the command accepts a bucket as its endpoint, of which it then reads a private copy. */
+  readonly readsBucket?: boolean;
 }
 
 /**
@@ -70,7 +72,7 @@ export async function withSession(
 ): Promise<void> {
   let store = null as StoreAccess | null;
   const locate = async (given: readonly string[]): Promise<StoreAccess | null> => {
-    store = await reachStore(given, flags);
+    store = await reachStore(context, given, flags, options.readsBucket === true);
     return store;
   };
   try {

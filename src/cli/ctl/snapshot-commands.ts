@@ -37,7 +37,7 @@ const save: Command<ControlContext> = {
       if (version === "" || context.output === "3.5") return;
       context.io.stdout.write(`Server version ${version}\n`);
     };
-    await withSession(context, flags, download, { logsIn: false });
+    await withSession(context, flags, download, { logsIn: false, readsBucket: true });
   },
 };
 

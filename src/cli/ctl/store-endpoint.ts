@@ -1,8 +1,9 @@
-/** Endpoints that stand for an embedded store: its directory, or the address that its member has published. */
+/** Endpoints that stand for an embedded store: its directory, its bucket, or its member's address. */
 import { once } from "node:events";
 import { connect } from "node:net";
 import { ExitCode, ExitError, type FlagSet } from "../args/index.ts";
 import { ownProgram } from "../own-program.ts";
+import type { ControlContext } from "./context.ts";
 
 /** No address has a slash before its first colon. */
 const DIRECTORY = /^(?:\.\.?$|[^:]*\/)/;
@@ -20,17 +21,24 @@ export interface StoreAccess {
   release(): Promise<void>;
 }
 
-/** Returns null unless the endpoint is a directory. Throws if it stands for a store that cannot be reached. */
+/** Returns null unless the endpoint is a directory or a bucket. Throws if its store cannot be reached. */
 export async function reachStore(
+  context: ControlContext,
   endpoints: readonly string[],
   flags: FlagSet,
+  readsBucket: boolean,
 ): Promise<StoreAccess | null> {
   const [first = ""] = endpoints;
   if (endpoints.length === 1 && BUCKET.test(first)) {
-    throw new ExitError(
+    const writeRejection = new ExitError(
       ExitCode.badArguments,
-      'a bucket is not an endpoint; use "cairn archive" to inspect or restore its store',
+      'only "get", "export" and "snapshot save" accept a bucket as their endpoint; change its keys ' +
+        'through the program or server that uses it, or use "cairn archive" to inspect or restore it',
     );
+    if (!readsBucket) throw writeRejection;
+    const { openBucketCopy } = await import("./bucket-copy.ts");
+    const { url, release } = await openBucketCopy(context, first);
+    return { url, release, writeRejection, signal: new AbortController().signal };
   }
   const hasDirectory = endpoints.some((endpoint) => DIRECTORY.test(endpoint));
   if (hasDirectory && endpoints.length > 1) {

@@ -5,28 +5,15 @@
 import { parentPort, workerData } from "node:worker_threads";
 import { createLogger } from "../../io/bun/log/index.ts";
 import { type RunningMember, startMember } from "../../member/index.ts";
-import {
-  ConfigProblem,
-  defaultHost,
-  type MadeConfig,
-  makeConfig,
-} from "../../member/settings/index.ts";
+import { ConfigProblem } from "../../member/settings/index.ts";
 import { dieOfFaults } from "./die-of-faults.ts";
-import { parseArguments } from "./parse-arguments.ts";
 import { EXIT_FAILED, EXIT_OK, sayNotices } from "./refuse.ts";
 import { failOf } from "./run-member.ts";
-import { settingsOf } from "./settings-of.ts";
+import { settingsFrom } from "./settings-from.ts";
 import { shownArguments } from "./shown-arguments.ts";
 
 const program = parentPort!;
 const say = (line: string): void => program.postMessage(line.trimEnd());
-
-async function settingsFrom(args: readonly string[]): Promise<MadeConfig | ConfigProblem> {
-  const line = parseArguments(args);
-  if (line instanceof ConfigProblem) return line;
-  const given = await settingsOf(line, {});
-  return given instanceof ConfigProblem ? given : makeConfig(given, defaultHost);
-}
 
 let running: RunningMember | null = null;
 process.on("exit", () => running?.flushAuditLog());

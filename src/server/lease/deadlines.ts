@@ -63,7 +63,7 @@ export interface DeadlinesParts {
 }
 
 export class Deadlines {
-  readonly #parts: DeadlinesParts;
+  #parts: DeadlinesParts;
   #timer: Timer | null = null;
   readonly #pending = new PendingDeadlines();
   /** Term in which this member last appended a command, and the time of the last expiry that it put before one. */
@@ -98,6 +98,11 @@ export class Deadlines {
       this.#isRemoving = false;
     };
     this.removeUnused([], { succeed: finish, fail: finish });
+  }
+
+  /** Keeps all keys beyond their deadlines from now on. */
+  suspend(): void {
+    this.#parts = { ...this.#parts, isSuspended: () => true };
   }
 
   stop(): void {

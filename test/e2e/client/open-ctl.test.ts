@@ -166,7 +166,7 @@ long.describe("cairn ctl and an embedded store", () => {
     expect(await ctl("./empty", "put", "a", "1")).toEqual(failure("does not contain a store"));
     expect(await ctl("./server", "put", "a", "1")).toEqual(failure("not to open()"));
     expect((await ctl("./empty,127.0.0.1:1", "get", "a")).errors).toContain("the only endpoint");
-    expect((await ctl("s3://bucket/store", "get", "a")).errors).toContain("cairn archive");
+    expect((await ctl("s3://bucket/store", "del", "a")).errors).toContain("cairn archive");
     expect(existsSync(join(project, "missing"))).toBe(false);
     expect(readdirSync(join(project, "empty"))).toEqual([]);
   });

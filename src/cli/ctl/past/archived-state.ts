@@ -22,12 +22,11 @@ import { openFileDatabase, openFileStore } from "../../../storage/offline/index.
 import { openArchiveOf } from "../../archive/open-archive-of.ts";
 import { ExitCode, ExitError, type FlagSet } from "../../args/index.ts";
 import { makeTemporaryDirectory } from "../../temporary-directory.ts";
-import type { ControlContext } from "../context.ts";
 import type { Session } from "../session.ts";
+import { progressOf } from "./archive-progress.ts";
 import { type ArchivePlace, isNewest, type Moment, NotArchived } from "./moment.ts";
 import { restoreHistory } from "./restore-history.ts";
 
-const PROGRESS_MS = 1000;
 const INTERRUPTED_STATUS = 130;
 const EXPECTED = [ArchiveProblem, ObjectStoreError, DiskError, NewerFormat];
 
@@ -117,14 +116,4 @@ export async function openArchivedState(
 function restoredMoment(moment: Moment): RestoreOptions["moment"] {
   if (isNewest(moment)) return { kind: "newest" };
   return "wallMs" in moment ? { kind: "time", ...moment } : { kind: "revision", ...moment };
-}
-
-function progressOf({ clock, io }: ControlContext, url: string) {
-  let saidMs = clock.monotonicMs();
-  return (step: "base" | "log", fraction: number): void => {
-    if (clock.monotonicMs() - saidMs < PROGRESS_MS) return;
-    saidMs = clock.monotonicMs();
-    const part = step === "base" ? "database" : "changes";
-    io.stderr.write(`reading ${part} from ${url}: ${Math.floor(fraction * 100)} %\n`);
-  };
 }

@@ -12,7 +12,13 @@ import {
 import { badArguments, ExitCode, ExitError, type FlagSet } from "../../args/index.ts";
 import { hexText, keyText } from "../../output/index.ts";
 import type { ControlContext } from "../context.ts";
-import { errorText, isLostAnswer, type Session, withSession } from "../session.ts";
+import {
+  errorText,
+  isLostAnswer,
+  type Session,
+  type SessionOptions,
+  withSession,
+} from "../session.ts";
 import { GrpcStore } from "./grpc-store.ts";
 import { type KeyFormat, keyCountText, planText, reportJson, resultText } from "./report-text.ts";
 
@@ -26,6 +32,7 @@ export function withTransferSession(
   context: ControlContext,
   flags: FlagSet,
   work: (session: Session) => Promise<void>,
+  { readsBucket = false }: SessionOptions = {},
 ): Promise<void> {
   const run = (session: Session) =>
     work(session).catch((error: unknown) => {
@@ -34,7 +41,7 @@ export function withTransferSession(
       const reasons = [...session.failures].map(([endpoint, text]) => ` (${endpoint}: ${text})`);
       throw new ExitError(ExitCode.error, errorText(error) + reasons.join(""));
     });
-  return withSession(context, flags, run, { isQuiet: true, sendsAnySize: true });
+  return withSession(context, flags, run, { isQuiet: true, sendsAnySize: true, readsBucket });
 }
 
 /** Runs `work` with a signal that the first SIGINT, SIGTERM or SIGHUP aborts. A second one ends the process. */

@@ -18,6 +18,7 @@ import { bytesOfArgument, jsonBytes, jsonObject } from "../../output/index.ts";
 import type { ControlContext } from "../context.ts";
 import { ARCHIVE_FLAGS, MOMENT_HELP, momentOf, NOW } from "../past/moment.ts";
 import { PastState } from "../past/past-state.ts";
+import type { Session } from "../session.ts";
 import { withInputFile, writeWholeFile } from "./files.ts";
 import { GrpcStore } from "./grpc-store.ts";
 import { pageReader } from "./page-reader.ts";
@@ -156,7 +157,7 @@ export const exportCommand: Command<ControlContext> = {
     const selection = selectionOf(flags);
     const at = flags.text("at");
     const moment = at === "" ? NOW : momentOf("at", at, context.clock.wallMs());
-    await withTransferSession(context, flags, async (session) => {
+    const write = async (session: Session): Promise<void> => {
       const state = await PastState.open(session, flags, moment);
       const readPage = pageReader(session);
       const store = new GrpcStore(session, (request) => state.range(request, readPage));
@@ -182,7 +183,8 @@ export const exportCommand: Command<ControlContext> = {
       } finally {
         await state.close();
       }
-    });
+    };
+    await withTransferSession(context, flags, write, { readsBucket: true });
   },
 };
 

@@ -1,0 +1,168 @@
+/** Serves a private copy of the store in a bucket to one command. The bucket is only read, so its owner continues. */
+import { rmSync } from "node:fs";
+import { join } from "node:path";
+import {
+  type ArchiveFiles,
+  clusterOf,
+  endOfTimeline,
+  isArchiveError,
+  MissingKey,
+  restoreDatabase,
+} from "../../archive/index.ts";
+import { memberPaths } from "../../base/member-paths.ts";
+import { createLogger } from "../../io/bun/log/index.ts";
+import { silentLogger } from "../../io/index.ts";
+import { openArchiveAt } from "../../member/archive/index.ts";
+import { type RunningMember, startMember } from "../../member/index.ts";
+import { ConfigProblem } from "../../member/settings/index.ts";
+import { initialClusterOf } from "../../state/cluster/index.ts";
+import { StartProblem } from "../../storage/index.ts";
+import { handleSignals, restoreMember } from "../../storage/offline/index.ts";
+import { memberEndpoint } from "../archive/open-archive-of.ts";
+import { badArguments } from "../args/index.ts";
+import { settingsFrom } from "../member/settings-from.ts";
+import { makeTemporaryDirectory } from "../temporary-directory.ts";
+import { fail, isExpected } from "../util/expected-errors.ts";
+import type { ControlContext } from "./context.ts";
+import { progressOf } from "./past/archive-progress.ts";
+
+const MEMBER_NAME = "default";
+const INTERRUPTED_STATUS = 130;
+/** Time for an interrupted command to remove its unfinished output. */
+const CLEANUP_MS = 250;
+
+export interface BucketCopy {
+  readonly url: string;
+  /** Stops the member, and removes the copy. */
+  release(): Promise<void>;
+}
+
+/** Throws ExitError. */
+export async function openBucketCopy(context: ControlContext, url: string): Promise<BucketCopy> {
+  const archive = await openBucket(context, url);
+  const directory = makeTemporaryDirectory("cairn-copy-");
+  const stopListening = context.onInterrupt(() =>
+    context.clock.setTimer(CLEANUP_MS, () => process.exit(INTERRUPTED_STATUS)),
+  );
+  const remove = (): void => {
+    stopListening();
+    process.off("exit", remove);
+    rmSync(directory, { recursive: true, force: true });
+  };
+  process.on("exit", remove);
+  try {
+    await restoreCopy(context, archive, directory);
+    const member = await serveCopy(context, directory);
+    return { url: member.url, release: () => member.release().finally(remove) };
+  } catch (error) {
+    remove();
+    if (error instanceof MissingKey) {
+      fail(
+        `${archive.store.url} is encrypted, so it cannot be an endpoint; ` +
+          'restore it with "cairn util restore --from URL --archive-key-file FILE"',
+      );
+    }
+    if (error instanceof StartProblem || isExpected(error) || isArchiveError(error))
+      fail(error.message);
+    throw error;
+  }
+}
+
+async function openBucket(context: ControlContext, url: string): Promise<ArchiveFiles> {
+  const place = {
+    archive: url,
+    "archive-endpoint": memberEndpoint(url, context.environment),
+    "archive-key-file": "",
+    "archive-key-command": "",
+  };
+  const opened = await openArchiveAt(place, context.clock, silentLogger, { isCommand: true });
+  return typeof opened === "string" ? badArguments(opened) : opened.files;
+}
+
+/** Creates the data directory of a single member with the latest archived state. */
+async function restoreCopy(
+  context: ControlContext,
+  archive: ArchiveFiles,
+  directory: string,
+): Promise<void> {
+  const { disk, clock, io, newDigest } = context;
+  const { url } = archive.store;
+  if ((await archive.timelines()).length === 0) {
+    fail(`${url} does not contain a store; pass the address that open() or --archive was given`);
+  }
+  const warn = (text: string): void => void io.stderr.write(`Warning: ${text}\n`);
+  const showProgress = (io.stderr as { isTTY?: boolean }).isTTY ? progressOf(context, url) : null;
+  const path = join(directory, "db");
+  const { timeline, mark, caveat, state, end } = await restoreDatabase(archive, {
+    disk,
+    path,
+    moment: { kind: "newest" },
+    timeline: "",
+    onDamage: ({ message }) => warn(`${message}; using an older copy of the database`),
+    onProgress: (step, fraction) => {
+      showProgress?.(step, fraction);
+      return handleSignals(clock);
+    },
+  });
+  if (caveat !== null) warn(caveat);
+  if (!(end ?? (await endOfTimeline(archive, timeline))).isComplete) {
+    const time = new Date(mark.wallMs).toISOString();
+    warn(`${url} is a backup, which lacks any writes after revision ${mark.revision} (${time})`);
+  }
+  if (state.lessor.nextDeadlineMs <= clock.wallMs()) {
+    warn("some keys are past their TTL, but are included because the store has not expired them");
+  }
+  state.store.discard();
+  state.lessor.discard();
+  const paths = memberPaths(directory, "");
+  const peers = new Map([[MEMBER_NAME, ["http://localhost:2380"]]]);
+  restoreMember({
+    disk,
+    paths,
+    name: MEMBER_NAME,
+    cluster: { ...initialClusterOf(peers, "", newDigest), clusterId: clusterOf(timeline) },
+    revisionBump: 0,
+    log: () => {},
+    placeDatabase: () => disk.rename(path, paths.databasePath),
+  });
+}
+
+/** A real member checks logins and permissions exactly as the store's owner does. */
+async function serveCopy({ io }: ControlContext, directory: string): Promise<BucketCopy> {
+  // Only this user can enter the directory.
+  const url = process.platform === "win32" ? "http://127.0.0.1:0" : `unix://${directory}/socket`;
+  const settings = await settingsFrom([
+    `--data-dir=${directory}`,
+    `--listen-client-urls=${url}`,
+    "--advertise-client-urls=http://localhost:2379",
+    "--listen-peer-urls=",
+    "--quota-backend-bytes=-1",
+    "--unsafe-no-fsync",
+  ]);
+  if (settings instanceof ConfigProblem) return fail(settings.message);
+  const running = await startMember(settings.config, {
+    log: createLogger({ level: "fatal", format: "json", outputs: [() => {}] }),
+    commandLine: [],
+    traceAttributes: "",
+    embedding: "started",
+    opened: keepRevision,
+    fail: ({ message }) => {
+      io.stderr.write(`Error: ${message}\n`);
+      process.exit(1);
+    },
+    stopped: () => {},
+  });
+  const { address } = running!.listeners.client[0]!;
+  return {
+    url: "port" in address ? `http://127.0.0.1:${address.port}` : url,
+    release: () => running!.stop(0),
+  };
+}
+
+/** An expiry would create a revision that the real store does not have, and a compaction would hide history. */
+function keepRevision({ member: { parts } }: RunningMember): void {
+  parts.leaseExpiry.stop();
+  parts.deadlines.suspend();
+  parts.autoCompactor.isSuspended = () => true;
+  parts.reclaimer.isSuspended = () => true;
+}

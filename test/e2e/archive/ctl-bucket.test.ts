@@ -1,0 +1,94 @@
+// `cairn ctl` reads a private copy of the store in a bucket.
+import { afterAll, beforeAll, expect, test } from "bun:test";
+import { mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { executablePath } from "../../../src/client/embed/executable-path.ts";
+import { startMember } from "../../../src/client/embed/index.ts";
+import { WAIT_MS } from "../../support/limits.ts";
+import { long } from "../../support/marks.ts";
+import { until } from "../../support/until.ts";
+import { GcsStandIn } from "./gcs-stand-in.ts";
+import { BUCKET } from "./s3-server.ts";
+
+let directory;
+let writable;
+let readOnly;
+
+beforeAll(() => {
+  const bucket = new GcsStandIn();
+  const serve = (fetch) => Bun.serve({ hostname: "127.0.0.1", port: 0, idleTimeout: 0, fetch });
+  writable = serve((request) => bucket.respond(request));
+  readOnly = serve((request) =>
+    request.method === "GET" ? bucket.respond(request) : new Response("", { status: 403 }),
+  );
+  process.env.STORAGE_EMULATOR_HOST = writable.url.origin;
+  directory = mkdtempSync(`${tmpdir()}/ctl-`);
+  mkdirSync(`${directory}/tmp`);
+});
+afterAll(async () => {
+  delete process.env.STORAGE_EMULATOR_HOST;
+  await Promise.all([writable.stop(true), readOnly.stop(true)]);
+  rmSync(directory, { recursive: true });
+});
+
+async function cairn(line) {
+  const env = {
+    ...process.env,
+    STORAGE_EMULATOR_HOST: readOnly.url.origin,
+    TMPDIR: `${directory}/tmp`,
+    ETCDCTL_DIAL_TIMEOUT: `${WAIT_MS}ms`,
+    ETCDCTL_COMMAND_TIMEOUT: `${WAIT_MS}ms`,
+  };
+  const options = { env, cwd: directory, stderr: "pipe" };
+  const child = Bun.spawn([executablePath(), ...line.split(" ")], options);
+  const [output, errors] = await Promise.all([child.stdout.text(), child.stderr.text()]);
+  const code = await child.exited;
+  expect(readdirSync(`${directory}/tmp`)).toEqual([]);
+  return { code, output, errors };
+}
+
+const ctl = (name, line) => cairn(`ctl --endpoints gs://${BUCKET}/${name} ${line}`);
+const start = (name, settings) => startMember({ archive: `gs://${BUCKET}/${name}`, ...settings });
+
+test("a write and a missing store fail, and name the remedy", async () => {
+  const [put, get] = await Promise.all([ctl("none", "put a 1"), ctl("none", "get a")]);
+  expect(put).toMatchObject({ code: 128, errors: expect.stringContaining("through the program") });
+  expect(get).toMatchObject({ code: 1, errors: expect.stringContaining("not contain a store") });
+});
+
+long.describe("a bucket as an endpoint", () => {
+  test("shows the latest write beside its owner, and checks logins", async () => {
+    await using member = await start("live", { flags: { "bcrypt-cost": 4 } });
+    const kv = member.connect();
+    await kv.put("a", "1");
+    expect(await ctl("live", "get a")).toEqual({ code: 0, output: "a\n1\n", errors: "" });
+    await kv.etcd.userAdd({ name: "root", password: "secret" });
+    await kv.etcd.userGrantRole({ user: "root", role: "root" });
+    await kv.etcd.authEnable({});
+    expect((await ctl("live", "get a")).errors).toContain("user name is empty");
+    expect((await ctl("live", "get a --user root:no")).errors).toContain("authentication failed");
+    expect((await ctl("live", "get a --user root:secret")).output).toBe("a\n1\n");
+  });
+
+  test("expires nothing, and warns of overdue keys and of a backup", async () => {
+    const flags = { "archive-sync": false };
+    await using member = await start("backup", { dataDir: `${directory}/backup`, flags });
+    await member.connect().put("a", "1", { ttl: "5s" });
+    const overdueMs = Date.now() + 6000;
+    await member.stop();
+    await until(() => Date.now() > overdueMs);
+    const { output, errors } = await ctl("backup", "get a -w json");
+    expect(JSON.parse(output)).toMatchObject({ header: { revision: 2 }, count: 1 });
+    expect(errors).toMatch(/lacks any writes after revision 2.*past their TTL/s);
+    expect((await ctl("backup", "export a")).output).toContain('"key":"a"');
+    expect((await ctl("backup", "snapshot save copy.db")).code).toBe(0);
+    expect((await cairn("util snapshot status copy.db -w json")).output).toContain('"revision":2');
+  });
+
+  test("rejects an encrypted archive", async () => {
+    writeFileSync(`${directory}/key`, Buffer.alloc(32, 1).toString("base64"), { mode: 0o600 });
+    const flags = { "archive-sync": false, "archive-key-file": `${directory}/key` };
+    await using _ = await start("encrypted", { dataDir: `${directory}/encrypted`, flags });
+    expect((await ctl("encrypted", "get a")).errors).toMatch(/is encrypted.*cairn util restore/);
+  });
+});
