@@ -25,3 +25,26 @@ test("a retired member frees its key index, although other objects still refer t
   await running.stop();
   expect(running.isStopRequested).toBe(true);
 });
+
+test.each([
+  ["half of the grace period with an archive", { stop: async () => null }, 2000],
+  ["all of the grace period without an archive", null, 4000],
+])("a stop gives the running calls %s", async (_, archive, expectedMs) => {
+  const world = new MemberWorld().start();
+  const limitsMs = [];
+  const client = [{ idleMs: 0, stop: async (_graceMs, callsMs) => limitsMs.push(callsMs) }];
+  const parts = {
+    member: world.member,
+    listeners: { peer: [], metrics: [], client },
+    tracing: null,
+  };
+  // Two of these seconds are reserved for the exit.
+  const running = new RunningMember(
+    { "shutdown-grace-period": 6000 },
+    { log: silentLogger },
+    parts,
+  );
+  running.archive = archive;
+  await world.complete(running.stop());
+  expect(limitsMs).toEqual([expectedMs]);
+});

@@ -184,3 +184,14 @@ test("a command writes with the key of an existing object, but keeps encrypted d
     false,
   ]);
 });
+
+test.each([
+  ["with", keysOf(KEYS[0])],
+  ["without", null],
+])("a known defect of the store is reported %s encryption", (_, keys) => {
+  const store = new FaultStore(new SimClock());
+  const { conditions } = filesOf(store, keys);
+  expect(conditions.defect()).toBeNull();
+  store.knownDefect = () => "it ignores conditions";
+  expect(conditions.defect()).toContain("it ignores conditions");
+});
