@@ -64,3 +64,9 @@ jobs:
         run: echo "CAIRN_SEED=${SEED:-$((RANDOM * 32768 + RANDOM))}" | tee -a "$GITHUB_ENV" "$GITHUB_STEP_SUMMARY"
       - run: node build/setup.mjs && npm run fetch-reference && npm run build
       - run: ${{ matrix.command }}
+      - uses: actions/upload-artifact@v4
+        if: failure()
+        with:
+          name: member-logs-${{ strategy.job-index }}
+          path: .test-logs
+          include-hidden-files: true

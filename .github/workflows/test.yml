@@ -26,6 +26,12 @@ jobs:
       - uses: mamba-org/setup-micromamba@v2
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - run: .ci/run
+      - uses: actions/upload-artifact@v4
+        if: failure()
+        with:
+          name: member-logs
+          path: .test-logs
+          include-hidden-files: true
 
   compile:
     runs-on: ubuntu-24.04

@@ -4,6 +4,7 @@
 import { closeSync, openSync, readFileSync } from "node:fs";
 import { WAIT_MS } from "./limits.ts";
 import { NO_METADATA_SERVICES } from "./no-metadata-services.ts";
+import { holdLog } from "./runner/member-logs.ts";
 import { until } from "./until.ts";
 
 const LOG_TAIL_CHARACTERS = 4000;
@@ -40,6 +41,7 @@ export class MemberProcess {
 
   constructor({ command, directory, logPath, environment }: ProcessOptions) {
     const log = openSync(logPath, "a");
+    holdLog(logPath);
     this.#child = Bun.spawn([...command], {
       cwd: directory,
       env: { PATH: process.env.PATH ?? "", ...NO_METADATA_SERVICES, ...environment },

@@ -11,6 +11,7 @@ import { testShare } from "../../../src/io/testing/test-seed.ts";
 import { WORKERS_MAX } from "../cluster/ports.ts";
 import { TEST_MS } from "../limits.ts";
 import { repositoryDirectory } from "../reference.ts";
+import { keepLogs } from "./member-logs.ts";
 import { findTestFiles, PHASES } from "./phases.ts";
 import { parseReport, type TestResult } from "./report.ts";
 import { summarize } from "./summary.ts";
@@ -31,12 +32,13 @@ if (onlyPhase !== undefined && !PHASES.includes(onlyPhase)) {
 const results: TestResult[] = [];
 const scratch = mkdtempSync(join(tmpdir(), "cairn-tests-"));
 process.on("exit", () => rmSync(scratch, { recursive: true, force: true }));
+const env = { ...process.env, CAIRN_TEST_LOGS: join(scratch, "logs") };
 
 /** Returns whether the command succeeded. A failure also fails the whole run. */
 async function bun(...words: string[]): Promise<boolean> {
   const code = await Bun.spawn([process.execPath, ...words], {
     cwd: repositoryDirectory,
-    env: isComplete ? { ...process.env, CAIRN_SHARE: "1" } : process.env,
+    env: isComplete ? { ...env, CAIRN_SHARE: "1" } : env,
     stdio: ["ignore", "inherit", "inherit"],
   }).exited;
   if (code !== 0) process.exitCode = 1;
@@ -83,6 +85,11 @@ const isBuilt = processes.length > 0 && bun("build/compile.ts");
 if (deterministic.length > 0) await runFiles("deterministic", deterministic);
 if (await isBuilt) await runFiles("processes", processes);
 
+const failedFiles = results.filter(({ outcome }) => outcome === "failed").map(({ file }) => file);
+const kept = join(repositoryDirectory, ".test-logs", new Date().toISOString().replaceAll(":", ""));
+for (const folder of keepLogs(env.CAIRN_TEST_LOGS, failedFiles, kept)) {
+  console.log(`logs of the members: ${folder}`);
+}
 const { lines, hasFailed } = summarize(results, isComplete);
 console.log(lines.join("\n"));
 if (hasFailed) process.exitCode = 1;
