@@ -18,7 +18,7 @@ export interface SlowParts {
 }
 
 export class ProgressCheck {
-  mayHandOver = (): boolean => false;
+  mayHandOver = (_leader: SimMember): boolean => false;
   readonly #parts: SlowParts;
   readonly #load: SteadyLoad;
   /** The leader that must stay, or null while an election is allowed. */
@@ -84,9 +84,15 @@ export class ProgressCheck {
     this.#expected = null;
     this.#snapshotsMax = Number.POSITIVE_INFINITY;
     this.demand(`the resignation of ${leader.name}`, () => cluster.leader() !== leader, stepDownMs);
+    this.#demandElection(electionMs, leader);
+  }
+
+  /** All members must follow one leader other than `excluded`, which must then stay. */
+  #demandElection(electionMs: number, excluded?: SimMember): void {
+    const { cluster } = this.#parts;
     const isFollowed = (next) =>
       cluster.serving().every(({ member }) => member!.node.leader() === next?.memberId);
-    const isElected = () => cluster.leader() !== leader && isFollowed(cluster.leader());
+    const isElected = () => cluster.leader() !== excluded && isFollowed(cluster.leader());
     this.demand("an election", isElected, electionMs);
     if (this.hasFailed) return;
     this.begin();
@@ -122,9 +128,10 @@ export class ProgressCheck {
     const { leader, term } = this.#expected;
     const { node, state } = leader.member!;
     if (!node.isLeader() || node.term() !== term) {
-      if (this.mayHandOver()) {
+      if (this.mayHandOver(leader)) {
         this.#expected = null;
         this.allowSnapshots();
+        this.#demandElection(SERVICE_MS_MAX);
         return;
       }
       this.#report("needless-election", `${leader.name} no longer leads term ${term}`);

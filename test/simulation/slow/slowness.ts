@@ -92,8 +92,8 @@ export class Slowness {
     const narrow = this.#random.pick([this.#members, [leader], [follower]]);
     this.#narrow(narrow, bytesPerMs);
     // A leader may resign if writes time out behind only its own links, or if none succeeds for a request timeout.
-    this.#check.mayHandOver = () =>
-      (this.#load.hasFailedPut && narrow.every((each) => each === leader)) ||
+    this.#check.mayHandOver = (current) =>
+      (this.#load.hasFailedPut && narrow.every((each) => each === current)) ||
       this.#parts.world.nowMs - this.#load.lastPutMs >= requestTimeoutMs(leader.member!.options);
     const isBurst = this.#random.chance(0.5);
     let pending = 0;
