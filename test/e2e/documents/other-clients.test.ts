@@ -1,7 +1,10 @@
 // The Python programs and Patroni's settings in the manual work against the member with mutual TLS that it starts.
 import { afterAll, beforeAll, expect, test } from "bun:test";
+import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { long, needs } from "../../support/marks.ts";
+import { complaints } from "../../support/other-program.ts";
+import { repositoryDirectory } from "../../support/reference.ts";
 import { blocksIn } from "./command-blocks.ts";
 import { MEMBER_OF_THE_GUIDE } from "./steps.ts";
 import { terminalRequirements, UserTerminal } from "./user-terminal.ts";
@@ -20,6 +23,23 @@ function testClients() {
 
   test("etcd3gw writes and reads a key", async () => {
     expect(await python(gateway)).toContain("[b'hello']");
+  });
+
+  needs("go-with-etcd").test("etcd's Go client writes a key", async () => {
+    const page = readFileSync(join(repositoryDirectory, PAGE), "utf8");
+    const imports = page.match(/(?<=`)[^`]*"go\.etcd\.io[^`]*(?=`)/g).join("; ");
+    // Debian's sources are not modules, so that package's path lacks the version.
+    const source = `package main
+      import ("context"; ${imports.replace("pkg/v3/", "pkg/")})
+      func put(ctx context.Context) error { ${blocksIn("go", PAGE)[0]}\n return err }
+      func main() { if err := put(context.Background()); err != nil { panic(err) } }`;
+    // The terminal may not see the compiler's files.
+    const [, home] = /home=(\/\S+)/.exec(await terminal.type("echo home=$HOME"));
+    writeFileSync(join(home, "put.go"), source);
+    expect(complaints(["go-with-etcd", "build", "put.go"], home)).toBe("");
+    const etcdctl = "etcdctl --endpoints=https://localhost:2379";
+    const commands = `${etcdctl} del greeting; ./put; ${etcdctl} get greeting`;
+    expect(await terminal.type(commands)).toMatch(/^hello$/m);
   });
 
   test("Patroni takes its leader lock", async () => {

@@ -113,7 +113,7 @@ const OPERATOR_PAGES: Pages = {
       "curl localhost": { check: "bun run ctl get greeting | grep hello" },
       "dist/cairn cert init": { before: STOP_SCRIPT, until: /listens on.*\n/ },
       "helm install": { elsewhere: chart },
-      "npm install hono": { elsewhere: "test/e2e/packages/hono-example.ts does the same" },
+      "npm install hono": { elsewhere: "test/e2e/packages/readme-commands.ts runs them" },
     },
   },
   "build/release/archive-readme.md": {

@@ -14,20 +14,25 @@ export async function runHonoExample(project: string): Promise<void> {
   const machine = mkdtempSync(join(tmpdir(), "cairn-hono-"));
   try {
     run(project, [process.execPath, "build", "--compile", "app.ts", `--outfile=${machine}/app`]);
-    let headers = {};
-    await withApplication(machine, async (url) => {
-      assert.equal((await fetch(url)).status, 401);
-      const response = await fetch(`${url}login/ann`, { method: "POST" });
-      headers = { cookie: response.headers.get("set-cookie")!.split(";")[0] };
-    });
-    await withApplication(machine, async (url) => {
-      assert.equal(await (await fetch(url, { headers })).text(), "Hello, ann\n");
-      await fetch(`${url}logout`, { method: "POST", headers });
-      assert.equal((await fetch(url, { headers })).status, 401);
-    });
+    await checkHonoApplication(machine);
   } finally {
     rmSync(machine, { recursive: true });
   }
+}
+
+/** Checks that the compiled application in a directory keeps a session across a restart. */
+export async function checkHonoApplication(directory: string): Promise<void> {
+  let headers = {};
+  await withApplication(directory, async (url) => {
+    assert.equal((await fetch(url)).status, 401);
+    const response = await fetch(`${url}login/ann`, { method: "POST" });
+    headers = { cookie: response.headers.get("set-cookie")!.split(";")[0] };
+  });
+  await withApplication(directory, async (url) => {
+    assert.equal(await (await fetch(url, { headers })).text(), "Hello, ann\n");
+    await fetch(`${url}logout`, { method: "POST", headers });
+    assert.equal((await fetch(url, { headers })).status, 401);
+  });
 }
 
 async function withApplication(cwd: string, use: (url: string) => Promise<void>): Promise<void> {

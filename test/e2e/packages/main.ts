@@ -2,9 +2,12 @@
  * `npm run packages`: what a user gets who has only Node. Installs the packages into an empty folder, and runs a member, the
  * README's programs, the examples and the program of the first version with them.
  *
- *   packed    from the files of `npm pack`; this is the default
+ *   packed    from the files of `npm pack`
  *   git       from this repository as a git address, as of its last commit
  *   archive   from the archive of `npm run release`
+ *   readme    instead runs the README's commands in their order, with npm and with Bun
+ *
+ * The default is `packed readme`.
  */
 import {
   copyFileSync,
@@ -22,6 +25,7 @@ import { checkTypes, filesOf, pack, readmeArguments, run } from "./commands.ts";
 import { runHonoExample } from "./hono-example.ts";
 import { compilers } from "./matrix-compilers.ts";
 import { tracers } from "./matrix-tracers.ts";
+import { followReadme } from "./readme-commands.ts";
 import { runWorkerExample } from "./worker-example.ts";
 
 /** What npm itself starts, and git; nothing else is on the path. */
@@ -111,7 +115,9 @@ const sources = process.argv.slice(2);
 mkdirSync(bin);
 for (const name of PROGRAMS) symlinkSync(Bun.which(name)!, join(bin, name));
 try {
-  for (const source of sources.length === 0 ? ["packed"] : sources) await tryOut(source);
+  for (const source of sources.length === 0 ? ["packed", "readme"] : sources) {
+    await (source === "readme" ? followReadme(work) : tryOut(source));
+  }
 } finally {
   rmSync(work, { recursive: true, force: true });
 }

@@ -1,0 +1,42 @@
+/** Follows the README's section on JavaScript in one project, because steps that work separately can undo each other. */
+import assert from "node:assert/strict";
+import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { repositoryDirectory as root } from "../../support/reference.ts";
+import { run } from "./commands.ts";
+import { checkHonoApplication } from "./hono-example.ts";
+
+const RUNTIMES = { npm: "node", bun: "bun" };
+const START = " && ./app";
+
+/** Runs the commands once for each package manager that the README offers. They install the last commit. */
+export async function followReadme(work: string): Promise<void> {
+  const readme = readFileSync(join(root, "README.md"), "utf8");
+  const [section] = /^## Use it from JavaScript.*?^## /ms.exec(readme)!;
+  const installations = [...section.matchAll(/`((\w+) [^`]*git\+file:[^`]*)`/g)];
+  assert.deepEqual(
+    installations.map(([, , manager]) => manager),
+    Object.keys(RUNTIMES),
+  );
+  assert.ok(section.includes(`${START}\n`));
+  for (const [, installation, manager] of installations) {
+    const project = join(work, `readme-${manager}`);
+    mkdirSync(project);
+    const type = (line) => run(project, ["sh", "-c", line]);
+    const runProgram = () => assert.match(type(`${RUNTIMES[manager]} program.mjs`), /^hello$/m);
+    type(installation.replace("/path/to/cairn", root));
+    for (const [, language, block] of section.matchAll(/^```(\w+)\n(.*?)\n```$/gms)) {
+      if (language === "js") {
+        writeFileSync(join(project, "program.mjs"), block);
+        runProgram();
+        continue;
+      }
+      for (const line of block.split("\n")) {
+        const alternative = new RegExp(`# or \`(${manager} [^\`]*)\``).exec(line)?.[1];
+        type(alternative ?? line.replace(START, ""));
+      }
+    }
+    await checkHonoApplication(project);
+    runProgram();
+  }
+}
