@@ -5,7 +5,7 @@ kind: Service
 metadata:
   name: cairn
   annotations:
-    # Only from the project's own networks.
+    # Accepts requests only from the project's own networks.
     run.googleapis.com/ingress: internal
     # Limits the whole service. The annotation of the template limits only each revision. A second instance may
     # still run for a short time, which is safe.
@@ -21,7 +21,7 @@ spec:
       serviceAccountName: cairn@PROJECT.iam.gserviceaccount.com
       # Cloud Run's maximum. Every open watch and keep-alive stream counts as a request.
       containerConcurrency: 1000
-      # A watch ends after an hour, and clients begin it again.
+      # Cloud Run ends a watch after an hour, and the client must then resume it.
       timeoutSeconds: 3600
       containers:
         - image: REGION-docker.pkg.dev/PROJECT/cairn/cairn:v0.10.0
@@ -33,7 +33,7 @@ spec:
             # Cloud Run terminates TLS, and the HTTP API accepts plain requests only for known host names.
             - --host-whitelist=*,cairn-NUMBER.REGION.run.app
             - --archive=gs://BUCKET/cairn
-            # Between requests an instance has no processor, so a write must be archived when it is acknowledged.
+            # An instance gets no CPU time between requests, so a write must be archived before it is acknowledged.
             - --archive-sync
             # Cloud Run sends SIGKILL 10 seconds after SIGTERM.
             - --shutdown-grace-period=10s
@@ -43,7 +43,7 @@ spec:
             - --auto-compaction-retention=1m
             - --compact-when-full
           ports:
-            # gRPC needs HTTP/2 as far as the member.
+            # gRPC needs end-to-end HTTP/2.
             - { name: h2c, containerPort: 2379 }
           resources:
             limits: { cpu: "1", memory: 1Gi }

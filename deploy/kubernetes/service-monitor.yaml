@@ -9,6 +9,6 @@ spec:
   selector:
     matchLabels: { app: cairn }
   endpoints:
-    # The service `cairn` alone has this port, so each member is read once.
+    # Only the service `cairn` has this port, so each member is scraped once.
     - port: http-metrics
       interval: 15s

@@ -1,5 +1,5 @@
-# Three members of their own inside Kubernetes, for applications that want an etcd.
-# Make the certificates first (deploy/README.md) and put them into the secret `cairn-tls`:
+# A cluster of three members, for applications in Kubernetes that need etcd.
+# Create the certificates first (deploy/README.md) and put them into the secret `cairn-tls`:
 # ca.crt, server.crt, server.key, peer.crt, peer.key.
 apiVersion: v1
 kind: Service
@@ -32,7 +32,7 @@ metadata:
   name: cairn
   labels: { app: cairn }
 spec:
-  # Two of three are a majority: only one may be away by intention.
+  # The quorum is two of three members, so only one may be evicted at a time.
   maxUnavailable: 1
   selector:
     matchLabels: { app: cairn }

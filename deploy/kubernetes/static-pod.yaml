@@ -38,7 +38,7 @@ spec:
         - --peer-cert-file=/etc/kubernetes/pki/etcd/peer.crt
         - --peer-key-file=/etc/kubernetes/pki/etcd/peer.key
         - --peer-trusted-ca-file=/etc/kubernetes/pki/etcd/ca.crt
-      # The files of a node's etcd belong to root there.
+      # On a control plane node, etcd's files belong to root.
       securityContext:
         runAsUser: 0
         runAsGroup: 0
