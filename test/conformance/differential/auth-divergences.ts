@@ -38,7 +38,7 @@ export const authDivergences: readonly Divergence[] = [
   },
   {
     id: "permission-granted-again",
-    section: "users",
+    section: "failures",
     topic: "Granting a role a different permission for the same range",
     etcd:
       "May keep the old permission if the role has several that start at the same key. For example, " +
@@ -54,7 +54,7 @@ export const authDivergences: readonly Divergence[] = [
   },
   {
     id: "jwt-keys",
-    section: "users",
+    section: "failures",
     topic: "`--auth-token=jwt`",
     etcd: "Accepts an ECDSA key that does not match the signing method, after which every login fails",
     cairn: "Refuses to start",

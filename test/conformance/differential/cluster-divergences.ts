@@ -52,29 +52,38 @@ export const clusterDivergences: readonly Divergence[] = [
       "run `cairn util repair`",
   },
   {
+    id: "first-member-without-data",
+    section: "clusters",
+    topic: "A first member without its data, whose `--initial-cluster` lists only itself",
+    etcd: "May catch up under its old ID",
+    cairn: "[Exits](offline-recovery.md#a-first-member-without-its-data) when the leader connects",
+  },
+  {
     id: "force-new-cluster-whole-log",
     section: "clusters",
     topic: "`--force-new-cluster`",
     etcd: "Drops the log entries after this member's commit index",
-    cairn: "Keeps them, because they may be acknowledged writes. The cluster still has one member",
+    cairn:
+      "Keeps them, because they may be acknowledged writes. The cluster still has one member. " +
+      "A [forgotten flag](offline-recovery.md#force-a-new-cluster) is refused",
   },
   {
     id: "last-voter",
-    section: "clusters",
+    section: "failures",
     topic: "Removing the last voter",
     etcd: "Is allowed with `--strict-reconfig-check=false`, and destroys the cluster",
     cairn: "Fails with `etcdserver: re-configuration failed due to not enough started members`",
   },
   {
     id: "member-update-urls",
-    section: "clusters",
+    section: "failures",
     topic: "MemberUpdate with invalid URLs",
     etcd: "Is accepted, and crashes the other members",
     cairn: "Fails with `etcdserver: given member URLs are invalid`",
   },
   {
     id: "member-changes-in-turn",
-    section: "clusters",
+    section: "failures",
     topic: "Two concurrent membership changes",
     etcd: "The second can be dropped without a response",
     cairn: "They run in turn",

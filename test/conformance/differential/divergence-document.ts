@@ -6,13 +6,13 @@ import { repositoryDirectory } from "../../support/reference.ts";
 import { divergences, SECTIONS } from "./divergence.ts";
 
 /** Sections that are on the page for maintainers. All others are in the reference. */
-const INTERNAL_SECTIONS = ["newer", "details"];
+const INTERNAL_SECTIONS = ["newer", "failures", "details"];
 
 const OPENING = `# Where cairn differs from etcd
 
 cairn behaves like etcd 3.7, except for the deliberate differences on this page. Most rows were observed on etcd 3.5, and
 are not known to have changed since. If you come from 3.5, [etcd's own changes](../internals/divergence.md#changes-that-later-versions-of-etcd-also-made)
-also affect you.
+also affect you. That page also lists the bugs and restrictions that only etcd has.
 
 - cairn and etcd members cannot vote in one cluster, and etcd needs an [export](../guides/migrating-from-etcd.md#roll-back-to-etcd) of cairn's data directory.
 - A write that was applied can [fail with \`DATA_LOSS\`](limits.md#applied-writes-whose-response-fails) if its response cannot be sent.
@@ -22,7 +22,7 @@ also affect you.
 - \`--bootstrap-defrag-threshold-megabytes\` only logs the free space, and some other [settings](configuration.md) have no effect.
 `;
 
-const INTERNAL_OPENING = `# Further differences from etcd 3.5
+const INTERNAL_OPENING = `# Further differences from etcd
 
 The differential tests send the same requests to cairn and to etcd 3.5, and fail on any difference that is listed neither
 here nor in the [reference](../reference/divergence.md).

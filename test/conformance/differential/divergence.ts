@@ -25,6 +25,7 @@ export const SECTIONS = {
   limits: ["Limits", "etcd 3.7", "cairn"],
   newer: ["Changes that later versions of etcd also made", "etcd 3.5", "etcd 3.7 and cairn"],
   latest: ["HTTP, logs and older interfaces", "etcd 3.7", "cairn"],
+  failures: ["Bugs and restrictions that only etcd has", "etcd 3.7", "cairn"],
   details: ["Minor differences", "etcd 3.5", "cairn"],
 } as const;
 
@@ -53,7 +54,7 @@ export const divergences: readonly Divergence[] = [
   },
   {
     id: "no-space-before-apply-only",
-    section: "running",
+    section: "failures",
     topic: "The error `database space exceeded`",
     etcd: "May be returned even though the write was applied",
     cairn: "Always means that the write was not applied",
@@ -76,7 +77,7 @@ export const divergences: readonly Divergence[] = [
   },
   {
     id: "put-after-open-delete",
-    section: "keys",
+    section: "failures",
     topic: "A transaction that deletes `[key, \\0)` and then puts one of the deleted keys",
     etcd: "May lose the put in a compaction, or crash the member at every start",
     cairn:
@@ -110,14 +111,14 @@ export const divergences: readonly Divergence[] = [
   },
   {
     id: "lock-outlasts-its-token",
-    section: "keys",
+    section: "failures",
     topic: "Lock or Campaign, if the caller's token becomes invalid while it waits",
     etcd: "Fails, but its key stays in the queue and holds the lock",
     cairn: "Keeps waiting, and leaves the queue if the user has lost the permission",
   },
   {
     id: "lock-keeps-first-key",
-    section: "keys",
+    section: "failures",
     topic: "Lock or Campaign, if the call is canceled just as its turn comes",
     etcd: "May delete the key, although a retry with the same lease has acquired the lock",
     cairn: "Keeps the key, as if the response had been lost",

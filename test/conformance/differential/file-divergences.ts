@@ -26,14 +26,14 @@ export const fileDivergences: readonly Divergence[] = [
   },
   {
     id: "mirror-after-an-outage",
-    section: "tools",
+    section: "failures",
     topic: "`make-mirror`",
     etcd: "Exits when the destination is unavailable",
     cairn: "Resumes when it returns",
   },
   {
     id: "endpoints-without-a-port",
-    section: "tools",
+    section: "failures",
     topic: "Endpoints without a port",
     etcd: "Cannot be reached",
     cairn: "Use port 2379",
@@ -54,7 +54,7 @@ export const fileDivergences: readonly Divergence[] = [
   },
   {
     id: "txn-byte-order-mark",
-    section: "tools",
+    section: "failures",
     topic: "`txn` input with a byte order mark",
     etcd: "Fails",
     cairn: "The mark is skipped",
@@ -68,14 +68,14 @@ export const fileDivergences: readonly Divergence[] = [
   },
   {
     id: "unknown-comparison",
-    section: "tools",
+    section: "failures",
     topic: "`txn` with an unknown comparison",
     etcd: "Crashes",
     cairn: "Fails with an error",
   },
   {
     id: "leases-in-protobuf",
-    section: "tools",
+    section: "failures",
     topic: "`lease … -w protobuf`",
     etcd: "Prints only the header",
     cairn: "Prints the whole response",
@@ -106,7 +106,7 @@ export const fileDivergences: readonly Divergence[] = [
   },
   {
     id: "hash-of-a-snapshot-file",
-    section: "latest",
+    section: "failures",
     topic: "`etcdutl hashkv` of a snapshot",
     etcd: "Modifies the file, after which it cannot be restored",
     cairn: "Leaves the file unchanged",

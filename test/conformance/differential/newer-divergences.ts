@@ -63,7 +63,7 @@ export const newerDivergences: readonly Divergence[] = [
   },
   {
     id: "legacy-gateway-requests",
-    section: "latest",
+    section: "failures",
     topic:
       "JSON with a field that appears twice, line breaks in base64, bytes as an array of numbers, " +
       "spaces around a quoted number, or `null` as the body",
@@ -80,7 +80,7 @@ export const newerDivergences: readonly Divergence[] = [
   },
   {
     id: "cors-origin-forms",
-    section: "latest",
+    section: "failures",
     topic:
       "`--cors` with an origin that has no port, such as `https://app.example.com`, or with `*` among " +
       "other origins",
@@ -96,7 +96,7 @@ export const newerDivergences: readonly Divergence[] = [
   },
   {
     id: "directories-of-3.5",
-    section: "latest",
+    section: "failures",
     topic: "The data directory of an etcd 3.5 that never took a snapshot",
     etcd: "The member crashes at every start",
     cairn: "The member starts",
@@ -110,14 +110,14 @@ export const newerDivergences: readonly Divergence[] = [
   },
   {
     id: "lines-of-a-clean-stop",
-    section: "latest",
+    section: "failures",
     topic: "A clean shutdown",
     etcd: "Logs errors, such as `setting up serving from embedded etcd failed.`",
     cairn: "Logs no errors",
   },
   {
     id: "gateway-watch-at-shutdown",
-    section: "latest",
+    section: "failures",
     topic: "A watch over the JSON gateway at shutdown",
     etcd: "Ends with an error line, which makes lua-resty-etcd abort",
     cairn: "Ends normally after a complete message",

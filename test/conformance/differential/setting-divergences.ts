@@ -20,7 +20,7 @@ export const settingDivergences: readonly Divergence[] = [
   },
   {
     id: "config-file-types",
-    section: "settings",
+    section: "failures",
     topic:
       "A value of another type in the configuration file, such as `auto-compaction-retention: 1`",
     etcd: "The member does not start",
@@ -28,7 +28,7 @@ export const settingDivergences: readonly Divergence[] = [
   },
   {
     id: "advertised-host",
-    section: "settings",
+    section: "failures",
     topic: "Advertised URLs without a valid host",
     etcd: "The member does not start",
     cairn: "The member starts with a warning",
@@ -50,7 +50,7 @@ export const settingDivergences: readonly Divergence[] = [
   },
   {
     id: "keepalive-min-time-zero",
-    section: "settings",
+    section: "failures",
     topic: "`--grpc-keepalive-min-time=0`",
     etcd: "Clients may ping at most every 5 minutes",
     cairn: "Clients with open calls may ping at any rate",
@@ -68,5 +68,12 @@ export const settingDivergences: readonly Divergence[] = [
     topic: "`HTTPS_PROXY` and `HTTP_PROXY`",
     etcd: "Also apply to peers, discovery and `grpc-proxy`",
     cairn: "Apply only to [`cairn ctl`](../guides/tools.md) and the archive",
+  },
+  {
+    id: "otlp-headers",
+    section: "settings",
+    topic: "`OTEL_EXPORTER_OTLP_HEADERS`",
+    etcd: "Adds those headers to exported traces",
+    cairn: "Is ignored. If your collector requires a token, forward the traces through a local one",
   },
 ];

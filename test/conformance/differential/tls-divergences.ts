@@ -42,7 +42,7 @@ export const tlsDivergences: readonly Divergence[] = [
   },
   {
     id: "tls-files",
-    section: "tls",
+    section: "failures",
     topic: "Certificate files that become invalid or disappear at runtime",
     etcd: "Nobody can connect",
     cairn: "The member keeps the last valid files, and logs an error",
@@ -84,7 +84,7 @@ export const tlsDivergences: readonly Divergence[] = [
   },
   {
     id: "tls-unused-files",
-    section: "tls",
+    section: "failures",
     topic: "An invalid `--peer-cert-file` when all peer URLs use http",
     etcd: "The member does not start",
     cairn: "The member starts with a warning",
