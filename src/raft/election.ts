@@ -36,7 +36,10 @@ export function campaignIfAllowed(core: RaftCore, kind: CampaignKind): Refusal |
 
 export function campaignAfterTimeout(core: RaftCore): void {
   core.electionElapsedTicks = 0;
-  campaignIfAllowed(core, core.options.preVote || core.needsPreVote ? "pre-election" : "election");
+  const kind = core.options.preVote || core.needsPreVote ? "pre-election" : "election";
+  // The restarted timeout would otherwise bind a deferred voter to the leader that has resigned.
+  if (campaignIfAllowed(core, kind) === "resigned" && core.leader !== 0n)
+    core.becomeFollower(core.term, 0n);
 }
 
 /**

@@ -55,3 +55,14 @@ test("a member that has resigned still votes, and accepts a transfer", () => {
   cluster.settle();
   expect(cluster.leaders()).toEqual([1n]);
 });
+
+test("a voter that stays out of the election is not bound to the old leader again by its own timeout", () => {
+  const cluster = TestCluster.of(3);
+  cluster.elect(1);
+  cluster.isolate(1);
+  cluster.at(2).raft.deferCampaigns();
+  cluster.at(2).tick(19);
+  cluster.at(3).raft.campaign();
+  cluster.settle();
+  expect(cluster.at(3).status.role).toBe("leader");
+});

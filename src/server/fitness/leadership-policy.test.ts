@@ -31,8 +31,8 @@ function setup(given) {
     },
     timeouts: { electionTimeoutMs: 1000, requestTimeoutMs: 7000 },
     meter,
-    links: { advance: () => facts.handover ?? null },
-    reports: { of: (id) => facts.reports[id], send() {} },
+    links: { advance: () => facts.handover ?? null, noteSuccessor: (id) => facts.events?.push(id) },
+    reports: { of: (id) => facts.reports[id], send: () => facts.events?.push("report") },
     disks: {
       isFullBesideQuorum: () => facts.full.includes(1),
       lacksRoom: (id) => facts.full.includes(Number(id)),
@@ -97,4 +97,10 @@ test.each([
   const { policy, actions } = setup(facts);
   policy.handOver(() => {});
   expect(actions).toEqual([action]);
+});
+
+test("the test of the links learns the successor before the resignation is reported", () => {
+  const events = [];
+  setup({ ...outdoneBy(3n), events }).update();
+  expect(events).toEqual([3n, "report"]);
 });

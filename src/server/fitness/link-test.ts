@@ -60,6 +60,14 @@ export class LinkTest {
     return null;
   }
 
+  /** Withdraws the test unless the successor has passed it, so that no voter stays out of the election in vain. */
+  noteSuccessor(successor: bigint): void {
+    const { meter, reports } = this.#parts;
+    if ((reports.of(successor)?.exchangeRate ?? -1) >= this.#neededRate) return;
+    meter.test.testId = 0;
+    meter.test.probeBytes = 0;
+  }
+
   /** Measures the rates of the slowest link in this member's fastest quorum. */
   #probe(bytes: number): void {
     const { node, transport, meter, timeouts } = this.#parts;

@@ -162,3 +162,18 @@ long.test("the reports of a test do not fill the leader's only narrow link", () 
   const given = { ...network, pattern: [".mn", "..n", "..."], load: "busy", clients: [0] };
   expect(runCase(given).elections).toMatchObject([{ leader: 2 }]);
 });
+
+long.test(
+  "if nobody passes the test, a lost request to campaign costs only an ordinary election",
+  () => {
+    for (const seed of [1, 2, 3]) {
+      const cluster = started(everywhere(3, "m"), SMALL_BYTES, { seed });
+      const { raft } = cluster.hosts[0].member.node;
+      raft.resign = raft.resign.bind(raft, 0n);
+      cluster.after(1, () => cluster.put(0, 4000));
+      while (cluster.leader() === 0 && cluster.now < 40) cluster.run(0.1);
+      cluster.run(3.5);
+      expect(cluster.leader()).toBeGreaterThan(0);
+    }
+  },
+);
