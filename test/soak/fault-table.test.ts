@@ -37,7 +37,7 @@ const BOUNDS = {
 };
 
 /** In these cells a member makes the client repeat its writes, none of which may be applied twice. */
-const BURST_CELLS = ["isolated/follower", "cannot-be-dialed/follower", "hung-disk/follower"];
+const BURST_CELLS = ["isolated/follower", "cannot-call-back/follower", "hung-disk/follower"];
 const BURST_BOUNDS = { burstPutPauseSeconds: SECONDS_MAX, hugePutPauseSeconds: SECONDS_MAX };
 
 const { test } = long.needs("linux", "root", "go-with-etcd", "ip", "strace");

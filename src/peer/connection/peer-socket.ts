@@ -12,6 +12,7 @@ export interface PeerSocket {
   write(bytes: Uint8Array): boolean;
   readonly writableLength: number;
   readonly destroyed: boolean;
+  readonly remoteAddress?: string | undefined;
   end(): void;
   destroy(): void;
   pause(): void;

@@ -160,6 +160,7 @@ export class LinkedCluster {
       advertisedPeerUrls: [peerUrl(index)],
       leaseSettings: defaults,
       limits: { silentChecksMax: DEFAULT_FLAGS["raft-read-timeout"] / PEER_LIMITS.checkIntervalMs },
+      resolve: (host, done) => done([host]),
       dial: (url, _, done) => this.network.dial(index, upTo(size).map(peerUrl).indexOf(url), done),
     });
     const probeRates = transport.probeRates.bind(transport);

@@ -57,6 +57,10 @@ export class LinkProxy {
     const { member, targetPort, links, callerOf } = this.#options;
     // Somebody who is none of the members is not on any link: always let through.
     const caller = callerOf(socket.remotePort ?? 0, firstBytes) ?? "outside";
+    if (links.of(caller, member).blocksCallBacks && firstBytes.includes("Channel: reversed-")) {
+      socket.destroy();
+      return;
+    }
     const crossing = new Crossing({ socket, caller, member, targetPort, links }, () =>
       this.#crossings.delete(crossing),
     );

@@ -17,6 +17,8 @@ export interface Link {
   readonly dropsDials: boolean;
   /** Whether the connections that the sender opens break at its end, as behind a rule that rejects outgoing traffic. */
   readonly resetsDials: boolean;
+  /** Whether the sender's call-backs fail, so that its peer must dial, as for a member behind NAT. */
+  readonly blocksCallBacks: boolean;
 }
 
 export const CLEAR_LINK: Link = {
@@ -27,6 +29,7 @@ export const CLEAR_LINK: Link = {
   chunkBytesMax: Infinity,
   dropsDials: false,
   resetsDials: false,
+  blocksCallBacks: false,
 };
 
 export class Links {

@@ -245,6 +245,16 @@ const LINK_FAULTS = {
       return () => cluster.startProxy(victim);
     },
   },
+  "cannot-call-back": {
+    description: "The member refuses the connections of its peers, and its call-backs fail.",
+    roles: ["follower"],
+    needs: ["proxied"],
+    inject(cluster, victim) {
+      const unblock = changeLinks(cluster, victim, "out", { blocksCallBacks: true });
+      cluster.stopProxy(victim);
+      return () => cluster.startProxy(victim).then(unblock);
+    },
+  },
   firewalled: linkFault(
     "New connections to the member hang, while open ones work.",
     ["follower"],

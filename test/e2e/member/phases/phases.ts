@@ -135,8 +135,10 @@ export const PHASES = {
 
   async stalled(scene) {
     await scene.start(3, { proxied: true, electionMs: 2000 });
-    for (const { name } of scene.others)
+    for (const { name } of scene.others) {
+      scene.cluster.links.set(name, scene.member.name, { blocksCallBacks: true });
       scene.cluster.links.set(scene.member.name, name, { resetsDials: true });
+    }
     await scene.waitForLog("rejects requests that need a leader");
   },
 
