@@ -33,6 +33,8 @@ const link = z.object({
   hasIncoming: z.boolean(),
   /** Why a further connection could not be opened, although one is open; null if no such attempt has failed. */
   probeProblem: fact(z.nullable(problem)),
+  /** Whether the peer has opened these connections too, because of `probeProblem`. */
+  isReversed: z.optional(z.boolean()),
   /** Recent round-trip time of heartbeats. */
   roundTripMs: number,
   /** Recent round-trip time behind the log entries that wait to be sent. */

@@ -55,6 +55,7 @@ interface Failure {
   readonly remedy: string;
   /** Whether an overload may be the only cause. */
   readonly isDoubtful?: boolean;
+  readonly isReversed?: boolean | undefined;
 }
 
 export const peers: ClusterCheck = {
@@ -70,7 +71,7 @@ export const peers: ClusterCheck = {
     );
     const hasLoss = lossyLinks(facts).length > 0;
     return [
-      ...byTarget(failures).map(findingOf),
+      ...byTarget(failures).map((each) => missedUpdateOf(each, facts) ?? findingOf(each)),
       ...brokenLinkFindings(broken).map((finding) => ({ ...finding, isSymptom: hasLoss })),
       ...byTarget(probeFailuresOf(facts).filter(({ isDoubtful }) => !isDoubtful)).map(
         probeFindingOf,
@@ -83,12 +84,12 @@ function byTarget(failures: readonly Failure[]): Failure[][] {
   return [...Map.groupBy(failures, ({ to }) => to.id).values()];
 }
 
-/** Returns the links that work only as long as their present connections last. */
+/** Returns the links that work, although one side cannot open new connections. */
 function probeFailuresOf(facts: ClusterFacts): Failure[] {
   const members = reporting(facts);
   return members.flatMap((from) =>
     (from.report.links ?? []).flatMap((link): Failure[] => {
-      const { probeProblem: problem, memberId } = link;
+      const { probeProblem: problem, memberId, isReversed } = link;
       const to = members.find(({ id }) => id === memberId);
       if (!problem || to === undefined) return [];
       // An overloaded link or member also makes a probe time out, and has a finding of its own.
@@ -96,8 +97,9 @@ function probeFailuresOf(facts: ClusterFacts): Failure[] {
         isLossy(link) ||
         isCongested(link, from.report, to.report) ||
         [from.report, to.report].some(isShortOfCpu);
-      const isDoubtful = isOverloaded && causeOf(problem) === "timeout" && !problem.moved;
-      return [{ from, to, problem, remedy: remedyOf(problem, facts), isDoubtful }];
+      const isDoubtful =
+        isOverloaded && !isReversed && causeOf(problem) === "timeout" && !problem.moved;
+      return [{ from, to, problem, remedy: remedyOf(problem, facts), isDoubtful, isReversed }];
     }),
   );
 }
@@ -113,10 +115,14 @@ export function doubtfulDials(facts: ClusterFacts): string[] {
 
 function probeFindingOf(failures: readonly Failure[]): Finding {
   const { to, problem, remedy } = failures[0]!;
+  const isOneWay = failures.every(({ isReversed }) => isReversed);
+  const effect = isOneWay
+    ? `The link works one way, because ${nameOf(to)} opens all its connections.`
+    : "The existing connections work until one side restarts.";
   const what =
     `${namesOf(failures.map(({ from }) => from))} cannot open new connections to ${nameOf(to)}: ` +
-    `${errorOf(problem)}. The existing connections work until one side restarts.`;
-  return { severity: "risk", what, remedy, isSymptom: causeOf(problem) === "timeout" };
+    `${errorOf(problem)}. ${effect}`;
+  return { severity: "risk", what, remedy, isSymptom: !isOneWay && causeOf(problem) === "timeout" };
 }
 
 function errorOf({ moved, error }: PeerProblem): string {
@@ -171,6 +177,29 @@ function remedyOf(problem: PeerProblem, facts: ClusterFacts): string {
   return reporting(facts).some(({ report }) => report.leader !== 0n)
     ? `If the advertised URL is right, keep the member's data, and run: ${update}`
     : `Make the registered URL lead to the member until the cluster has a quorum again. Then run: ${update}`;
+}
+
+/** Explains why members that are behind still dial the leader's former URL, if another voter has the right one. */
+function missedUpdateOf(failures: readonly Failure[], facts: ClusterFacts): Finding | null {
+  const { to, problem } = failures[0]!;
+  const informed = reporting(facts).find(
+    ({ isLearner, report }) =>
+      !isLearner &&
+      report.leader === to.id &&
+      report.links?.some(
+        (link) => link.memberId === to.id && link.isConnected && !link.probeProblem,
+      ) &&
+      failures.every(({ from }) => from.report!.appliedIndex < report.appliedIndex),
+  );
+  if (problem.moved === undefined || informed === undefined) return null;
+  return {
+    severity: "fault",
+    what:
+      `${namesOf(failures.map(({ from }) => from))} missed the change of the peer URL of ${nameOf(to)} from ` +
+      `${problem.moved.registeredUrls.join()} to ${problem.moved.advertisedUrls.join()}, ` +
+      "and cannot catch up while that member leads.",
+    remedy: `With ${nameOf(to)} among the endpoints, run: cairn ctl move-leader ${hexId(informed.id)}`,
+  };
 }
 
 /** Describes the failures to reach one member. */

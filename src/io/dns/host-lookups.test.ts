@@ -1,6 +1,6 @@
 import { expect, test } from "bun:test";
 import type { LookupAddress } from "node:dns";
-import { HostLookups, type SystemLookup } from "./host-lookups.ts";
+import { HostLookups, resolveHost, type SystemLookup } from "./host-lookups.ts";
 
 const A: LookupAddress = { address: "10.0.0.1", family: 4 };
 const B: LookupAddress = { address: "10.0.0.2", family: 4 };
@@ -64,4 +64,10 @@ test("a dial gets the last known address while the name server is silent", async
   const gone = dial(lookups, "a");
   names.answer("EAI_AGAIN");
   expect(await gone).toBe("EAI_AGAIN");
+});
+
+test("names and addresses resolve, and the empty host of a Unix socket does not", async () => {
+  const resolve = (host) => new Promise((done) => resolveHost(host, done));
+  expect(await resolve("localhost")).toContainAnyValues(["127.0.0.1", "::1"]);
+  expect([await resolve("::1"), await resolve("")]).toEqual([["::1"], []]);
 });

@@ -6,8 +6,8 @@
  * While the name server is silent, callers get the last known addresses, so that members can
  * reconnect.
  */
-import { type LookupAddress, lookup } from "node:dns";
-import type { LookupFunction } from "node:net";
+import { ADDRCONFIG, type LookupAddress, lookup } from "node:dns";
+import { isIP, type LookupFunction } from "node:net";
 import { Turns } from "../../base/turns.ts";
 import { isNoName } from "./network-error.ts";
 
@@ -153,3 +153,15 @@ function mayPass(answer: Answer): boolean {
 
 /** Lookups of this process, which share its threads. */
 export const hostLookups = new HostLookups();
+
+/** May call `done` synchronously. A host that cannot be resolved has no addresses. */
+export type Resolve = (host: string, done: (addresses: readonly string[]) => void) => void;
+
+/** Uses the options of a dial, and so shares its lookup and its last known addresses. */
+export const resolveHost: Resolve = (host, done) => {
+  if (host === "") return done([]);
+  if (isIP(host) !== 0) return done([host]);
+  hostLookups.forDial(host, { all: true, hints: ADDRCONFIG }, (_error, found) =>
+    done(Array.isArray(found) ? found.map(({ address }) => address) : []),
+  );
+};

@@ -39,6 +39,7 @@ function linksOf(
     memberId: peer.member,
     isConnected: peer.isActive,
     hasIncoming: peer.advertisedUrls.length > 0,
+    isReversed: peer.isReversed,
     probeProblem:
       peer.probeError === null ? null : peerProblemOf(membership, peer, peer.probeError),
     roundTripMs: known(peer.roundTrips.urgentMs),

@@ -32,8 +32,8 @@ export interface PeerStatistics {
   readonly advertisedUrls: readonly string[];
   /** See `DialProbe`. */
   readonly probeError: DialProblem | null;
-  /** Why the member cannot be dialed, while it is connected because it has called back. */
-  readonly oneWayError: DialProblem | null;
+  /** Whether the member is only connected because it has called back. `probeError` then says why. */
+  readonly isReversed: boolean;
   readonly activeSinceMs: number;
   readonly roundTripMs: number;
   /** The recent median of each lane, and the minimum since the member connected. Each is NaN while it is unknown. */

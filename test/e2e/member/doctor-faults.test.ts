@@ -298,6 +298,12 @@ const FAULTS = {
   "a follower can open connections, but accepts none": {
     proxied: true,
     inject: (scene) => scene.hold("cannot-be-dialed", scene.follower),
+    cause: /^m\d, m\d cannot open new connections to FOLLOWER: .*refused\. The link works one way/,
+    remedy: /firewall/,
+  },
+  "a follower accepts no connections, and cannot call back": {
+    proxied: true,
+    inject: (scene) => scene.hold("cannot-call-back", scene.follower),
     cause:
       /^m\d(, m\d)? cannot connect to FOLLOWER: .*refused|^FOLLOWER .*cannot connect to it: .*refused/,
     also: ONE_MORE_FAILURE,

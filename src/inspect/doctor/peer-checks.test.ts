@@ -1,0 +1,40 @@
+import { expect, test } from "bun:test";
+import { peers } from "./peer-checks.ts";
+
+const LINK = { memberId: 1n, isConnected: true, probeProblem: null, failures: 0 };
+const TIMEOUT = { memberId: "1", error: "i/o timeout", cause: "timeout" };
+const MOVED = {
+  ...TIMEOUT,
+  moved: { registeredUrls: ["http://a:1"], advertisedUrls: ["http://b:1"] },
+};
+
+/** Takes the reports of the followers m2 and m3. */
+function findingsOf(...reports) {
+  const members = [{ links: [] }, ...reports].map((report, at) => ({
+    id: BigInt(at + 1),
+    name: `m${at + 1}`,
+    endpoint: `http://m${at + 1}:2379`,
+    problem: null,
+    report: { leader: 1n, appliedIndex: 9, links: [LINK], ...report },
+  }));
+  return peers.look({ members });
+}
+
+test("a link that works one way is a risk, and its direction is named", () => {
+  const links = [{ ...LINK, probeProblem: TIMEOUT, isReversed: true }];
+  const what = expect.stringMatching(
+    /^m3 cannot open new connections to m1: .* one way, because m1 opens/,
+  );
+  expect(findingsOf({}, { links })).toMatchObject([{ severity: "risk", what }]);
+});
+
+test("a member that missed an update needs another leader, and a wrong URL needs an update", () => {
+  const behind = { appliedIndex: 5, links: [], peerProblems: [MOVED] };
+  const [{ what, remedy }] = findingsOf({}, behind);
+  expect(what).toStartWith(
+    "m3 missed the change of the peer URL of m1 from http://a:1 to http://b:1",
+  );
+  expect(remedy).toContain("cairn ctl move-leader 2");
+  const [wrong] = findingsOf({ links: [{ ...LINK, probeProblem: MOVED }] }, behind);
+  expect(wrong.remedy).toContain("cairn ctl member update 1");
+});
