@@ -6,8 +6,8 @@ async function connectedPair(network = new SimNetwork()) {
   a.knows(b);
   b.knows(a);
   await network.pass(2000);
-  const probe = async () => {
-    await Promise.all([a.transport.probeDials(2000), network.pass(2100)]);
+  const probe = async (waitMs = 2100) => {
+    await Promise.all([a.transport.probeDials(2000), network.pass(waitMs)]);
     return a.transport.statistics()[0].probeError?.reason ?? null;
   };
   return { network, a, b, probe };
@@ -28,11 +28,11 @@ test.each([
   }
 });
 
-test("a success is reused until the URL changes", async () => {
+test("a success is reused for a second, or until the URL changes", async () => {
   const { network, a, b, probe } = await connectedPair();
   const dials = network.dials.length;
-  expect([await probe(), await probe()]).toEqual([null, null]);
-  expect(network.dials).toHaveLength(dials + 1);
+  expect([await probe(600), await probe(600), await probe(100)]).toEqual([null, null, null]);
+  expect(network.dials).toHaveLength(dials + 2);
   a.knows({ id: b.id, url: "http://mistyped:2380" });
   expect(await probe()).toContain("mistyped");
 });

@@ -10,7 +10,7 @@ import type { PeerServices } from "../connection/peer-services.ts";
 import type { DialProblem } from "../connection/peer-socket.ts";
 
 /** Time for which a success is not tested again. */
-const SUCCESS_KEPT_MS = 5000;
+const SUCCESS_KEPT_MS = 1000;
 
 export class DialProbe {
   /** Why the latest probe failed, or null. */
