@@ -36,6 +36,15 @@ export const clusterDivergences: readonly Divergence[] = [
       "`--feature-gates=LeaseCheckpoint=false` turns it off",
   },
   {
+    id: "held-calls",
+    section: "clusters",
+    topic: "Calls of the Go client to a member that cannot serve",
+    etcd: "Wait or fail there",
+    cairn:
+      "Are [delayed, and retried at the next endpoint](../concepts/quorum.md#a-member-that-cannot-keep-up), " +
+      "except for `RangeStream`. Each attempt counts toward `MaxUnaryRetries`",
+  },
+  {
     id: "read-leader-changed",
     section: "clusters",
     topic: "Reads during a leader change",
