@@ -1,7 +1,7 @@
 import { expect, test } from "bun:test";
 import { controlGroupLimit, controlGroupMemory } from "./control-group-limit.ts";
 
-const limitIn = (files: Record<string, string>) => controlGroupLimit((path) => files[path] ?? null);
+const limitIn = (files: Record<string, string>) => controlGroupLimit((path) => files[path] ?? "");
 
 test("the smallest limit from the process's group up to the top counts", () => {
   const files = {
@@ -57,7 +57,7 @@ test("the group with the least free memory counts, without the pages that the ke
     "/sys/fs/cgroup/memory/memory.limit_in_bytes": "400\n",
     "/sys/fs/cgroup/memory/memory.stat": "total_cache 300\ntotal_rss 100\ntotal_shmem 20\n",
   };
-  const groupWith = (more) => controlGroupMemory((path) => more[path] ?? files[path] ?? null);
+  const groupWith = (more) => controlGroupMemory((path) => more[path] ?? files[path] ?? "");
   expect(groupWith({})).toEqual({ limitBytes: 500, freeBytes: 300 });
   expect(groupWith({ "/sys/fs/cgroup/memory.stat": "inactive_file 200\n" })).toEqual({
     limitBytes: 1000,
@@ -68,4 +68,17 @@ test("the group with the least free memory counts, without the pages that the ke
     freeBytes: 280,
   });
   expect(groupWith({ "/proc/self/cgroup": "" })).toBeNull();
+});
+
+test("version 1 reports the limit of a parent that the container cannot see", () => {
+  const files = {
+    "/proc/self/cgroup": "4:memory:/ecs/task/container\n",
+    "/sys/fs/cgroup/memory/memory.limit_in_bytes": "9223372036854771712\n",
+    "/sys/fs/cgroup/memory/memory.stat": "hierarchical_memory_limit 1000\ntotal_rss 300\n",
+  };
+  const read = (path) => {
+    if (path in files) return files[path];
+    throw new Error("ENOENT");
+  };
+  expect(controlGroupMemory(read)).toEqual({ limitBytes: 1000, freeBytes: 700 });
 });

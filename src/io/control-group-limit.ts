@@ -3,15 +3,14 @@
  * the smallest limit on the way to the root applies. `memory.high` counts as a limit like
  * `memory.max`, because the system slows a process above it almost to a halt.
  */
-import { posix } from "node:path";
-import type { GroupMemory } from "../../io/index.ts";
+import type { GroupMemory } from "./process-memory.ts";
 
 const ROOT = "/sys/fs/cgroup";
 /** Version 1 reports a number near 2^63 for "no limit". */
 const LIMIT_BYTES_MAX = 2 ** 60;
 
-/** Returns the text of a file, or null if it cannot be read. */
-export type ReadText = (path: string) => string | null;
+/** Returns the text of a file, or throws if it cannot be read. */
+type ReadText = (path: string, encoding: "utf8") => string;
 
 interface LimitedGroup {
   readonly directory: string;
@@ -36,34 +35,46 @@ export function controlGroupMemory(read: ReadText): GroupMemory | null {
 }
 
 function* limitedGroups(read: ReadText): Generator<LimitedGroup> {
-  const groups = read("/proc/self/cgroup") ?? "";
+  const groups = textOf(read, "/proc/self/cgroup");
   for (const [, controllers, group] of groups.matchAll(/^\d+:([^:]*):(\/.*)$/gm)) {
     const version = controllers === "" ? 2 : 1;
     if (version === 1 && !controllers!.split(",").includes("memory")) continue;
     const files = version === 2 ? ["memory.max", "memory.high"] : ["memory.limit_in_bytes"];
     // A container sees its own group as the root, whatever path /proc reports.
-    for (let at = group!; ; at = posix.dirname(at)) {
-      const directory = posix.join(ROOT, version === 2 ? "" : "memory", at);
-      const limits = files.map((file) =>
-        Number.parseInt(read(posix.join(directory, file)) ?? "", 10),
-      );
+    for (let at = group!.replace(/\/$/, ""); ; at = at.slice(0, at.lastIndexOf("/"))) {
+      const directory = `${ROOT}${version === 2 ? "" : "/memory"}${at}`;
+      const limits = files.map((file) => Number.parseInt(textOf(read, `${directory}/${file}`), 10));
+      // Only version 1 reports the limits above the container, such as that of a task on ECS.
+      if (version === 1 && at === "")
+        limits.push(fieldOf(textOf(read, `${directory}/memory.stat`), "hierarchical_memory_limit"));
       const limitBytes = Math.min(...limits.filter((bytes) => bytes > 0));
       if (limitBytes < LIMIT_BYTES_MAX) yield { directory, version, limitBytes };
-      if (at === "/") break;
+      if (at === "") break;
     }
   }
 }
 
 /** Returns the memory that the kernel cannot drop, which includes files on a tmpfs, or NaN if it is unknown. */
 function usedBytes(read: ReadText, { directory, version }: LimitedGroup): number {
-  const statistics = read(posix.join(directory, "memory.stat"));
-  if (statistics === null) return Number.NaN;
-  const bytesOf = (name: string): number =>
-    Number(new RegExp(`^${name} (\\d+)`, "m").exec(statistics)?.[1] ?? 0);
+  const statistics = textOf(read, `${directory}/memory.stat`);
+  if (statistics === "") return Number.NaN;
+  const bytesOf = (name: string): number => fieldOf(statistics, name);
   // The total of version 1 includes the kernel's own caches, which it does not report separately.
   if (version === 1) return bytesOf("total_rss") + bytesOf("total_shmem");
-  const totalBytes = Number.parseInt(read(posix.join(directory, "memory.current")) ?? "", 10);
+  const totalBytes = Number.parseInt(textOf(read, `${directory}/memory.current`), 10);
   return (
     totalBytes - bytesOf("active_file") - bytesOf("inactive_file") - bytesOf("slab_reclaimable")
   );
+}
+
+function fieldOf(statistics: string, name: string): number {
+  return Number(new RegExp(`^${name} (\\d+)`, "m").exec(statistics)?.[1] ?? 0);
+}
+
+function textOf(read: ReadText, path: string): string {
+  try {
+    return read(path, "utf8");
+  } catch {
+    return ""; // The control group has the other version, or the system is not Linux.
+  }
 }
