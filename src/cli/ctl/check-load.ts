@@ -46,6 +46,8 @@ export async function runPuts(
   beforeCleanup: () => Promise<void> = async () => {},
 ): Promise<LoadResult> {
   const { client, context, endpoints, bounded } = session;
+  // The load has connections of its own, on which the client cannot reject it.
+  if (client.options.writeRejection !== undefined) throw client.options.writeRejection;
   const prefix = flags.text("prefix");
   const range = prefixRange(prefix);
   const { kvs } = await client.kv.range({ ...range, limit: 1, keys_only: true }, bounded);
