@@ -10,6 +10,8 @@ export interface RestoreMemory {
   readonly limitBytes: number;
   /** Whether the restored file is in memory too. */
   readonly isInMemory?: boolean;
+  /** Returns how much more the process can allocate. */
+  readonly freeBytes?: () => number;
   /** Collects garbage if that is due, and returns whether memory is scarce. */
   readonly check?: () => boolean;
 }
@@ -27,16 +29,16 @@ export function restoreMemory({
   isInMemory = false,
 }: MemoryOptions): RestoreMemory {
   const limitBytes = availableMemoryBytes(memory, memoryLimitBytes);
+  const freeBytes = (): number => freeMemoryBytes(memory, memoryLimitBytes);
   let collectAtBytes = 0;
   const check = (): boolean => {
     const bytes = memory.residentBytes();
     if (bytes < limitBytes / 2) return false;
     if (bytes >= collectAtBytes) {
       memory.collect();
-      collectAtBytes =
-        memory.residentBytes() + freeMemoryBytes(memory, memoryLimitBytes) * GARBAGE_PART;
+      collectAtBytes = memory.residentBytes() + freeBytes() * GARBAGE_PART;
     }
     return true;
   };
-  return { limitBytes, isInMemory, check };
+  return { limitBytes, isInMemory, freeBytes, check };
 }

@@ -11,7 +11,7 @@ import type { ReplicatedState } from "../../state/machine/index.ts";
 import { chooseTimelines } from "../catalog/choose-timeline.ts";
 import type { ArchiveFiles } from "../format/archive-files.ts";
 import { ArchiveProblem, isDamage, MissingMoment } from "../format/archive-problem.ts";
-import { bufferSizes } from "../format/buffer-sizes.ts";
+import { bufferSizes, downloadWindow } from "../format/buffer-sizes.ts";
 import { digestOf } from "../format/envelope.ts";
 import { readImage } from "../format/images.ts";
 import type { Mark } from "../format/log-object.ts";
@@ -24,7 +24,9 @@ import { checkMemberClock } from "../timeline/store-time.ts";
 import { endAfter, type Position } from "../timeline/timeline-end.ts";
 import { replayLog } from "./replay-log.ts";
 
-const FETCHES_AT_ONCE = 8;
+const FETCHES_AT_ONCE = 32;
+/** Maximum size of the parts that are fetched at once. */
+const FETCHED_BYTES_MAX = 32 << 20;
 
 export interface RestoreOptions {
   readonly disk: Disk;
@@ -54,7 +56,7 @@ export interface RestoreOptions {
   readonly memory?: RestoreMemory;
   /** Maximum memory for pages of the database; 256 MiB unless set. */
   readonly pageCacheBytes?: number;
-  /** Parts that are fetched at once; 8 unless set. */
+  /** Maximum number of parts that are fetched at once. */
   readonly fetchesAtOnce?: number;
 }
 
@@ -105,6 +107,7 @@ export async function restoreDatabase(
   const hasIndex = disk.exists(indexPath);
   const checkpoint = hasIndex ? CheckpointFile.open(disk, indexPath) : undefined;
   const last = log.files.at(-1)?.last ?? base.logNumber;
+  const logBytes = log.files.reduce((sum, { bytes }) => sum + bytes, 0);
   let number = base.logNumber;
   let entry = base.mark.index;
   let isApplied = false;
@@ -120,7 +123,7 @@ export async function restoreDatabase(
     keepsHistory: options.keepsHistory === true,
     checkpoint,
     base,
-    log: readLog(archive, timeline, log, number, sizes.downloadBytes),
+    log: readLog(archive, timeline, log, number, downloadWindow(memory, logBytes)),
     moment,
     isTrusted,
     storedMs: log.files.at(-1)?.modifiedMs ?? 0,
@@ -251,10 +254,8 @@ async function fetchFile(
   file: DiskFile,
   { onProgress, memory = archive.tools.memory, fetchesAtOnce = FETCHES_AT_ONCE }: RestoreOptions,
 ): Promise<void> {
-  const fitting = Math.max(
-    1,
-    Math.floor(bufferSizes(memory?.limitBytes).downloadBytes / partBytes),
-  );
+  const windowBytes = Math.min(FETCHED_BYTES_MAX, downloadWindow(memory, sizeBytes));
+  const fitting = Math.max(1, Math.floor(windowBytes / partBytes));
   const buffer = new Uint8Array(partBytes);
   let done = 0;
   const isThere = (number: number): boolean => {
