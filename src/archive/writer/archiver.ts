@@ -232,17 +232,20 @@ export class Archiver {
     this.#maintenance.requestAudit(0);
     this.#schedule.wake();
     const deadline = Promise.withResolvers<void>();
-    const { index } = this.#state.stop;
     const expire = (): void => {
-      if (mayContinue?.() && describeLoss(this.#parts, index, this.lastError) !== null)
-        timer = clock.setTimer(FIRST_MS, expire);
+      if (mayContinue?.() && this.loss() !== null) timer = clock.setTimer(FIRST_MS, expire);
       else deadline.resolve();
     };
     let timer = clock.setTimer(limitMs, expire);
     await Promise.race([this.#running, deadline.promise]);
     timer.cancel();
     this.#finish();
-    return describeLoss(this.#parts, index, this.lastError);
+    return this.loss();
+  }
+
+  /** Returns what `stop`, which must have been called, would report if it ended now. */
+  loss(): string | null {
+    return describeLoss(this.#parts, this.#state.stop!.index, this.lastError);
   }
 
   #finish(): void {

@@ -12,10 +12,13 @@ const ENTRIES_PER_CHECK = 10_000;
 /** Time for which a leader that stops waits for other members to archive the entries that it lacks. */
 const GAP_GRACE_MS = 2000;
 const RESTORE_POLL_MS = 20;
+/** Time after which a stop no longer relies on its seal to record the last revision. */
+const SEAL_LATE_MS = 2000;
 
 export class LogSteps {
   readonly #parts: ArchiverParts;
   #isPrepared: boolean;
+  #isEndMarked = false;
   #locatedMs = Number.NEGATIVE_INFINITY;
 
   constructor(parts: ArchiverParts) {
@@ -94,11 +97,23 @@ export class LogSteps {
     if (!isDrained || !writer.isOwner || !source.isAlone() || ownership.isWaiting()) return;
     // A long upload does not delay the seal.
     const isUploading = maintenance.isRestorable === true && maintenance.bases.index > 0;
-    if (state.isOver || !(isAuditedSince(maintenance, stop) || isUploading)) return;
+    if (state.isOver) return;
+    if (!isAuditedSince(maintenance, stop) && !isUploading) return this.#markEnd(stop);
     const seal = { state: stop.state, isComplete: keepsNeedingArchive };
     ownership.release();
     await writer.write({ limit: 0, isRequired: true, isWaiting: false, seal });
     state.isSealed = writer.position?.state === stop.state;
+  }
+
+  /** The mark of an entry that was archived before it was applied has the previous revision. */
+  async #markEnd({ startMs }: Stop): Promise<void> {
+    const { options, writer, ownership } = this.#parts;
+    const { index, revision } = options.source.applied();
+    if (this.#isEndMarked || options.clock.monotonicMs() < startMs + SEAL_LATE_MS) return;
+    if (revision <= writer.archivedRevision || index > writer.position!.last.index) return;
+    if (ownership.isYielding()) return;
+    await writer.write({ limit: 0, isRequired: true, isWaiting: false, marksEnd: true });
+    this.#isEndMarked = true;
   }
 
   /** Finds out how far the leader has archived. At a stop, writes what the leader has not. */

@@ -86,6 +86,8 @@ export interface WriteOptions {
   readonly isWaiting: boolean;
   /** Accepts an object that is ahead of this member without asking the leader, which may have stopped. */
   readonly mayBeAhead?: boolean;
+  /** Whether the object records the applied revision, as a seal does. */
+  readonly marksEnd?: boolean;
   /** Set for the last object of this instance. */
   readonly seal?: { readonly state: number; readonly isComplete: boolean };
 }
@@ -190,6 +192,7 @@ export class TimelineWriter {
     isWaiting,
     mayBeAhead = false,
     seal,
+    marksEnd = seal !== undefined,
   }: WriteOptions): Promise<boolean> {
     const { archive, source, instance, marks, onWritten } = this.#deps;
     const { position } = this;
@@ -201,7 +204,7 @@ export class TimelineWriter {
     const last = entries.length === 0 ? position.last : this.#identityOf(entries.at(-1)!);
     marks.sample();
     const sampled = entries.length === 0 ? [] : marks.between(position.last.index, last.index);
-    if (seal !== undefined) sampled.push({ wallMs: archive.clock.wallMs(), ...source.applied() });
+    if (marksEnd) sampled.push({ wallMs: archive.clock.wallMs(), ...source.applied() });
     const ordered = await this.#orderMarks(position, sampled);
     const isSynced = instance.isSynced && source.isAlone();
     // Before this term, the member may have run without --archive-sync.

@@ -201,7 +201,7 @@ export function attachArchiver(options: AttachOptions): AttachedArchiver {
     const limitMs = Math.max(STOP_MS_MIN, Math.min(STOP_MS, leftMs()));
     // A platform with a shorter grace period, such as Docker's 10 s, kills the process before its final report.
     const warning = clock.setTimer(WARNING_MS, () => {
-      if (!mayHoldLastCopy()) return;
+      if (!mayHoldLastCopy() || archiver.loss() === null) return;
       const text = "the archive may lack writes; retrying until --shutdown-grace-period ends";
       logger.warn(text, { error: archiver.lastError?.message ?? "" });
     });

@@ -97,11 +97,7 @@ const MUTANTS: readonly [name: string, finder: Mode | NamedTest, ...edits: Edit[
   [
     "a stop reports success although writes are not archived",
     "backup",
-    edit(
-      "archive/writer/archiver.ts",
-      "return describeLoss(this.#parts, index, this.lastError);",
-      "return null;",
-    ),
+    edit("archive/writer/archiver.ts", "return this.loss();", "return null;"),
   ],
   [
     "a replaced instance serves reads and renews leases",
