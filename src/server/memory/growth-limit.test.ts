@@ -70,3 +70,21 @@ test("a peak of the program leaves room for further writes, and ends without a t
 test("the neighbors of a server do not limit it", () => {
   expect(container(512, 300, 0, false).fill()).toBeGreaterThan(350);
 });
+
+test.each([
+  [175, 10],
+  [20, 160],
+])(
+  "beside a program of %d MiB, a restored store of %d MiB can be used but not grown",
+  (...sizes) => {
+    const { guard, sizes: current, accepts } = container(256, ...sizes);
+    expect([accepts(), guard.refuseWrite(CALL, MIB, false), guard.refuse(CALL, 100)]).toEqual([
+      false,
+      null,
+      null,
+    ]);
+    current.program = 256 - 40 - current.store - 2;
+    accepts();
+    expect(guard.refuseWrite(CALL, MIB, false)).toMatchObject({ code: 8 });
+  },
+);

@@ -23,6 +23,8 @@ export class GrowthLimit {
   isExceeded = false;
   /** Whether the garbage of a heavy load is about to fill the group, so that writes should pause. */
   isOutrun = false;
+  /** Whether so little is left that even writes which add no data must be rejected. */
+  isExhausted = false;
   allowanceBytes = 0;
   responseBytesMax = Number.POSITIVE_INFINITY;
   /** Smallest size since the group last had room. It begins at 0, so that restarts cannot add up allowances. */
@@ -42,5 +44,6 @@ export class GrowthLimit {
       marks.pressureOf(ownBytes) === 0 ? this.allowanceBytes : EMPTY_STORE_BYTES,
     );
     this.isExceeded = storeBytes > baseBytes + this.allowanceBytes;
+    this.isExhausted = this.isExceeded && marks.pressureOf(ownBytes) === 3;
   }
 }

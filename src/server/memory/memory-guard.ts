@@ -37,9 +37,14 @@ export class MemoryGuard extends MemoryMonitor {
   readonly #askers = new AskerShares();
   #nextLogMs = 0;
 
+  /** Whether this is a store of `open`, which must stay usable when it is full. */
+  get sharesMemory(): boolean {
+    return this.parts.storeBytes !== undefined;
+  }
+
   /** Returns the error for a call that would retain `growthBytes`, or null if there is room. */
   refuse(call: Asking, growthBytes: number): EtcdError | null {
-    return this.#refuse(call, growthBytes, 0);
+    return this.#refuse(call, growthBytes, 0, this.sharesMemory);
   }
 
   /**
@@ -61,21 +66,27 @@ export class MemoryGuard extends MemoryMonitor {
     return errMemoryFull;
   }
 
-  /** Like `refuse`, for a write that makes the store larger. */
-  refuseWrite(call: Asking, growthBytes: number): EtcdError | null {
-    const error = this.refuse(call, growthBytes);
-    if (error !== null || !this.growth.isExceeded) return error;
+  /** Like `refuse`, for a write. `addsData` is false if a compaction or the end of a lease frees its memory again. */
+  refuseWrite(call: Asking, growthBytes: number, addsData = true): EtcdError | null {
+    const error = this.#refuse(call, growthBytes, 0, !addsData);
+    const { isExceeded, isExhausted } = this.growth;
+    if (error !== null || !(addsData ? isExceeded : isExhausted)) return error;
     this.refusedCount++;
     return errGroupFull;
   }
 
-  #refuse({ context }: Asking, growthBytes: number, sparedMarks: 0 | 1): EtcdError | null {
+  #refuse(
+    { context }: Asking,
+    growthBytes: number,
+    sparedMarks: 0 | 1,
+    isEssential = false,
+  ): EtcdError | null {
     const { limitBytes } = this;
     if (limitBytes === Number.POSITIVE_INFINITY || growthBytes === 0) return null;
     const nowMs = this.parts.clock.monotonicMs();
     if (sparedMarks === 1) this.collector.responseMs = nowMs;
     this.noteGrowth(growthBytes, nowMs);
-    if (this.pressure === 0) return null;
+    if (this.pressure < (isEssential ? 3 : 1)) return null;
     this.#askers.add(context.peerAddress, growthBytes, nowMs);
     const marks = this.pressure - sparedMarks;
     if (marks < 1 || (marks === 1 && !this.#askers.isLarge(context.peerAddress))) return null;

@@ -412,7 +412,14 @@ test("a small store of open is overwritten without end beside a large program, b
   let count = 0;
   while (count < 60 && put(`key${count}`) === null) count++;
   expect(count).toBeWithin(5, 30);
-  expect(put("key").message).toContain("shares with its program");
+  expect(put("other").message).toContain("shares with its program");
+  // Overwrites neither wait for a write that needs room, nor keep it waiting until it times out.
+  const growing = world.put("other", "x".repeat(100_000));
+  const { database } = world.member.state.storage;
+  const fullBytes = database.inUseBytes();
+  for (let i = 0; i < 80; i++) expect(put("key")).toBeNull();
+  expect(errorOf(world, growing).message).toContain("shares with its program");
+  expect(database.inUseBytes()).toBeLessThan(fullBytes + 3 * MIB);
 });
 
 test("the writes to a store of open pause while their garbage fills the control group", () => {

@@ -47,19 +47,24 @@ export class HistoryInMemory {
   }
 
   isExceeded(): boolean {
-    return this.#exceedsOwnLimit() || this.#crowdsGroup() || this.#blocksGrowth();
+    return this.#exceedsOwnLimit() || this.#crowdsGroup() || this.#blocksGrowth(1 / 4);
   }
 
   /** Even a short history gives way if writes would otherwise be rejected. */
-  #blocksGrowth(): boolean {
+  #blocksGrowth(allowances: number): boolean {
     const { account, memory } = this.#parts;
     const { isExceeded, allowanceBytes } = memory.growth;
-    return isExceeded && account.historyMemoryBytes() >= allowanceBytes / 4;
+    return isExceeded && account.historyMemoryBytes() >= allowanceBytes * allowances;
+  }
+
+  /** Returns whether a store of `open` may not grow, and has no more history than its overwrites keep making. */
+  isFullOfData(): boolean {
+    return this.#parts.memory.growth.isExceeded && !this.#blocksGrowth(2);
   }
 
   /** Returns whether writes should wait for a compaction, because they could otherwise outrun it and fill the group. */
   shouldDelay(): boolean {
-    return this.#parts.memory.isGroupShort() && this.#crowdsGroup();
+    return this.#blocksGrowth(1) || (this.#parts.memory.isGroupShort() && this.#crowdsGroup());
   }
 
   /** Returns whether writes should wait for a garbage collection, which this call requests. */

@@ -61,6 +61,8 @@ const TOMBSTONE_BYTES = 36;
 const DELAY_MS_MAX = 3000;
 /** Longest time that a rejection waits for other members to report the effect of the latest deletions. */
 const REPORT_WAIT_MS = 1000;
+/** Longest time that a write waits in a full store, whose overwrites can cause one compaction after another. */
+const FULL_WAIT_MS = 5000;
 
 export class SpaceReclaimer {
   /** Number of compactions that this member has requested since its start. */
@@ -70,6 +72,8 @@ export class SpaceReclaimer {
   /** Returns whether all history must be kept for now. Writes are then rejected as if there were none. */
   isSuspended = (): boolean => false;
   readonly #parts: SpaceReclaimerParts;
+  /** Waiting calls that have passed the memory guard, and so need not wait for the end of its shortage. */
+  readonly #delayed = new WeakSet<object>();
   #timer: Timer | null = null;
   #isBusy = false;
   #isStopped = false;
@@ -109,15 +113,17 @@ export class SpaceReclaimer {
   }
 
   /** Returns whether a write of this size should wait, because room may be made for it. */
-  canRelieve(limit: Limit | "stored values" | "group", bytes: number): boolean {
+  canRelieve(limit: Limit | "stored values" | "group", bytes: number, call: object): boolean {
     const { account, inMemory } = this.#parts;
     if (this.#isStopped) return false;
+    if (limit === "group") this.#delayed.add(call);
+    else this.#delayed.delete(call);
     // Optional data gives way even without --compact-when-full.
     if (limit === "disk") return true;
     if (!this.#compacts()) return false;
     if (limit === "group") return true;
     if (limit === "quota") return bytes < account.limits.quotaBytes;
-    if (this.isSuspended()) return false;
+    if (this.isSuspended() || this.#waitsInVain(call)) return false;
     // The guard measures again at each call, so the shortage that this write met may be over.
     return inMemory.isReliefExpected() || (limit === "memory" && !inMemory.isShort());
   }
@@ -145,6 +151,11 @@ export class SpaceReclaimer {
       this.#timer = null;
       this.#check();
     });
+  }
+
+  #waitsInVain(call: object): boolean {
+    const { waiting, inMemory } = this.#parts;
+    return waiting.waitedMs(call) >= FULL_WAIT_MS && inMemory.isFullOfData();
   }
 
   #compacts(): boolean {
@@ -207,11 +218,12 @@ export class SpaceReclaimer {
     const compacts = this.#compacts();
     const hasAlarm = compacts && alarm.isActive();
     const isForeignAlarm = hasAlarm && this.#ownAlarm() === undefined;
-    const isBlocked = hasAlarm || (this.#mayCompact() && inMemory.isReliefExpected());
+    const awaitsMemory = !hasAlarm && this.#mayCompact() && inMemory.isReliefExpected();
     let releasedBytes = 0;
     waiting.settle((costBytes, call) => {
       if (isForeignAlarm) return errNoSpace;
-      if (isBlocked || (compacts && !account.fitsQuota(releasedBytes + costBytes))) return "wait";
+      if (awaitsMemory && !this.#delayed.has(call) && !this.#waitsInVain(call)) return "wait";
+      if (hasAlarm || (compacts && !account.fitsQuota(releasedBytes + costBytes))) return "wait";
       // The account already counts the writes that were released before this one.
       if (this.awaitsDisk(call, costBytes) || this.awaitsGroup(call)) return "wait";
       releasedBytes += costBytes;

@@ -20,6 +20,7 @@ import type { MemoryGuard } from "../memory/memory-guard.ts";
 import type { Waiter } from "../requests/proposal-queue.ts";
 import type { Proposer } from "../requests/proposer.ts";
 import type { ServingState } from "../requests/serving-state.ts";
+import { addsData } from "./added-data.ts";
 import type { PrefixQuotaGuard, TxnDemands } from "./prefix-quota-guard.ts";
 import { type RewrittenState, rewrittenByPut, rewrittenByTxn } from "./rewritten-bytes.ts";
 import type { SpaceAccount } from "./space-account.ts";
@@ -36,7 +37,7 @@ export interface WriteAdmissionParts extends RewrittenState {
   readonly recordExpiry: { noteRejection(): void };
   readonly waiting: WaitingWrites;
   readonly prefixQuotas: PrefixQuotaGuard;
-  readonly memory: Pick<MemoryGuard, "refuseWrite" | "refuseStored">;
+  readonly memory: Pick<MemoryGuard, "refuseWrite" | "refuseStored" | "sharesMemory" | "isShort">;
   readonly access: Pick<Access, "isOn" | "refuse">;
   readonly proposer: Pick<Proposer, "isRepeat">;
   readonly serving: Pick<ServingState, "check">;
@@ -94,7 +95,7 @@ export class WriteAdmission {
     if (kind.method !== "LeaseGrant" && proposer.isRepeat(call.context)) return waiter;
     const rewrittenBytes = demands?.rewrittenBytes ?? 0;
     const bytes = kind.costOf(request) + rewrittenBytes;
-    const shortage = bytes === 0 ? null : this.#shortageOf(call, bytes, rewrittenBytes);
+    const shortage = bytes === 0 ? null : this.#shortageOf(request, call, bytes, rewrittenBytes);
     if (shortage !== null) {
       this.#holdOrFail(shortage, bytes, kind, request, call);
       return null;
@@ -148,12 +149,18 @@ export class WriteAdmission {
     return false;
   }
 
-  #shortageOf(call: UnaryCall<never>, bytes: number, rewrittenBytes: number): Shortage | null {
+  #shortageOf(
+    request: object,
+    call: UnaryCall<never>,
+    bytes: number,
+    rewrittenBytes: number,
+  ): Shortage | null {
     const { account, alarm, memory, reclaimer } = this.#parts;
     const awaitsDisarm = account.limits.compactsWhenFull && alarm.isActive();
     if (awaitsDisarm || !account.fitsQuota(bytes)) return QUOTA_EXCEEDED;
     if (reclaimer.awaitsDisk(call, bytes)) return DISK_FULL;
-    const error = memory.refuseWrite(call, bytes - rewrittenBytes);
+    const isExempt = memory.sharesMemory && memory.isShort() && !addsData(this.#parts, request);
+    const error = memory.refuseWrite(call, bytes - rewrittenBytes, !isExempt);
     if (error !== null) return { limit: "memory", error };
     if (reclaimer.awaitsGroup(call)) return GROUP_SHORT;
     if (rewrittenBytes === 0) return null;
@@ -171,7 +178,7 @@ export class WriteAdmission {
     call: UnaryCall<never>,
   ): void {
     const { account, alarm, reclaimer, recordExpiry, waiting, serving } = this.#parts;
-    if (!reclaimer.canRelieve(shortage.limit, bytes)) {
+    if (!reclaimer.canRelieve(shortage.limit, bytes, call)) {
       // With --compact-when-full, the reclaimer decides when to raise the alarm.
       if (shortage === QUOTA_EXCEEDED && !account.limits.compactsWhenFull) {
         alarm.raise();

@@ -1,0 +1,24 @@
+import { expect, test } from "bun:test";
+import { utf8, utf8Text } from "../../base/bytes.ts";
+import { addsData } from "./added-data.ts";
+
+const SIZES = { page: 104, counter: 8 };
+const store = { bytesOf: (key) => SIZES[utf8Text(key)] ?? 0 };
+const put = (key, bytes, lease = 0n) => ({ key: utf8(key), value: new Uint8Array(bytes), lease });
+const txn = (success, failure = []) => ({ compare: [], success, failure });
+const [same, added] = [put("page", 100), put("new", 0)].map((request_put) => ({ request_put }));
+
+test.each([
+  ["an overwrite of the same size", false, put("page", 100)],
+  ["a larger overwrite", true, put("page", 101)],
+  ["a counter with more digits", false, put("counter", 17)],
+  ["a new key", true, put("new0", 0)],
+  ["a new key with a lease", true, put("new", 0, 0xabn)],
+  ["a lease", false, { TTL: 10 }],
+  ["a lock", false, put("job/ab", 100, 0xabn)],
+  ["a large value under the name of a lock", true, put("job/ab", 5000, 0xabn)],
+  ["a transaction that overwrites", false, txn([same], [{ request_range: { key: utf8("a") } }])],
+  ["a new key in a nested branch", true, txn([same], [{ request_txn: txn([added]) }])],
+])("whether %s adds data: %p", (_name, expected, request) => {
+  expect(addsData({ store }, request)).toBe(expected);
+});
