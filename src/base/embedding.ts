@@ -51,6 +51,12 @@ export const HISTORY_VARIABLE = "CAIRN_HISTORY_MS";
 export const AWAIT_CALL_VARIABLE = "CAIRN_AWAIT_CALL";
 export const AWAITING_CALL = "waiting for the program's first call before taking over the archive";
 
+/** Warning of a member that repeats its start after a transient error of the bucket. */
+export const RETRYING_START = "failed to open the archive; retrying";
+
+/** Part of the error with which a member of `open` exits if a later start may succeed. */
+export const BUCKET_UNAVAILABLE = "the bucket is unavailable";
+
 /** Part of the error that calls get while an opened directory is missing. */
 export const STORE_MISSING = "was removed or moved while it was open";
 

@@ -34,6 +34,7 @@ const DECISIONS = [
   ["..c.e ..hi .k...", "archiveIsOnlyCopy"],
   ["abcde fghi jklmn", "allowsTakeover"],
   ["abcde fghi j.lmn", "claimsAtStart"],
+  ["..... .... jklmn", "refusesUploads"],
   ["abcde f... ....n", "awaitsWatchers"],
   ["..... .... jk...", "sharesMemory"],
   ["..... .... ..lmn", "keepsFilesSmall"],

@@ -26,6 +26,8 @@ export interface Policy {
   readonly allowsTakeover: boolean;
   /** Whether it does so at once, instead of at its program's first call. */
   readonly claimsAtStart: boolean;
+  /** Whether the member refuses to create an archive beside the files of a data directory. */
+  readonly refusesUploads: boolean;
   readonly options: Required<Pick<MemberOptions, LowerDecision>>;
 }
 
@@ -47,6 +49,7 @@ export function policyOf(
     archiveIsOnlyCopy: config.archive !== "" && (isSynced || isInMemory),
     allowsTakeover: config["archive-takeover"],
     claimsAtStart: firstCall === undefined,
+    refusesUploads: isOpened,
     options: {
       awaitsWatchers: isRestart === true || !endsWithClients,
       sharesMemory: isOpened && isInMemory,

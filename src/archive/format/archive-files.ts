@@ -84,10 +84,11 @@ export class ArchiveFiles {
   /**
    * Writes the object that names the format, if it is missing. The last try must find it: a store
    * that ignores conditions would let two members overwrite each other. An archive may have been
-   * copied to such a store, so this is tried each time.
+   * copied to such a store, so this is tried each time. `beforeCreation` may throw to leave a new location untouched.
    */
-  async prepare(): Promise<void> {
+  async prepare(beforeCreation?: () => Promise<void>): Promise<void> {
     const isNew = !(await this.isPrepared());
+    if (isNew) await beforeCreation?.();
     // This runs beside the other writes, so that it adds no time. If it fails, the next user of its result repeats it.
     const race = isNew ? Promise.allSettled([this.testAtomicity()]) : null;
     const { conditions } = this;

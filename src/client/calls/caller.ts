@@ -15,6 +15,7 @@ import {
   RPCS,
   type RpcRow,
 } from "../../api/index.ts";
+import { BUCKET_UNAVAILABLE } from "../../base/embedding.ts";
 import type { Clock } from "../../io/index.ts";
 import type { CallOptions } from "./options.ts";
 
@@ -122,6 +123,11 @@ const TOKEN_REFUSALS: readonly string[] = [
 /** Whether the call had no token that counts, perhaps because users were switched on since the last log-in. */
 export function isTokenError({ message }: EtcdError): boolean {
   return TOKEN_REFUSALS.includes(message);
+}
+
+/** Whether the takeover of a bucket has failed after its own retries, so that ordinary calls must not wait again. */
+export function isBucketOutage(message: string): boolean {
+  return message.endsWith(BUCKET_UNAVAILABLE);
 }
 
 /** The client was closed. */

@@ -28,6 +28,7 @@ import {
   type Caller,
   InDoubtError,
   inDoubt,
+  isBucketOutage,
   isTokenError,
   type Observed,
   type OpenStream,
@@ -232,7 +233,8 @@ export abstract class ClusterCaller<Method extends Pick<RpcRow, "path" | "isRead
           : outcome.message === errNoLeader.message && attempt + 1 < this.endpointCount;
       const hadNoEffect = isRefused || outcome instanceof UnsentError;
       mayHaveHappened ||= !hadNoEffect;
-      const isUnavailable = outcome.code === GrpcCode.Unavailable;
+      const isUnavailable =
+        outcome.code === GrpcCode.Unavailable && !isBucketOutage(outcome.message);
       const isSafe = write && mayHaveHappened ? write.mayRetry() : isRepeatable || hadNoEffect;
       const repeat = isSafe && (isRefused || isUnavailable);
       const round = (attempt + 1) / Math.max(1, this.endpointCount);

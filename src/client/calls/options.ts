@@ -51,6 +51,10 @@ export interface EmbeddedLink {
    * @internal
    */
   readonly takeoverEndMs?: () => number;
+  /** Counts a call that waits for a connection, until the result is called. Only `open` sets it. @internal */
+  readonly addWaiter?: () => () => void;
+  /** Called with the size of each request and response. @internal */
+  readonly noteMessage?: (bytes: number) => void;
   /** What each open connection has seen of the store. @internal */
   readonly observers?: Set<{ readonly revision: number; readonly generation: number }>;
 }

@@ -8,7 +8,7 @@ import {
   GrpcCode,
 } from "../../api/index.ts";
 import { Backoff, pause } from "../../io/index.ts";
-import { type Caller, isTemporary, isTokenError } from "./caller.ts";
+import { type Caller, isBucketOutage, isTemporary, isTokenError } from "./caller.ts";
 import type { CallOptions } from "./options.ts";
 
 const DELAY_MS_MIN = 100;
@@ -86,7 +86,8 @@ export async function retry<Result>(
     try {
       return await step(current());
     } catch (error) {
-      if (leftMs() === 0) throw error;
+      const isOutage = error instanceof EtcdError && isBucketOutage(error.message);
+      if (leftMs() === 0 || (isOutage && options.timeoutMs !== undefined)) throw error;
       await prepareRetry(caller, error, current());
     }
     // A step that has waited for a long time, as for a lock, does not inherit earlier failures.

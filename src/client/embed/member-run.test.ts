@@ -1,4 +1,5 @@
 import { expect, test } from "bun:test";
+import { BUCKET_UNAVAILABLE, RETRYING_START } from "../../base/embedding.ts";
 import { onFreePorts } from "./free-ports.ts";
 import { MemberError } from "./member-error.ts";
 import { MemberRun } from "./member-run.ts";
@@ -50,4 +51,15 @@ test("a start is tried again with other ports if one of them was taken meanwhile
   expect(new Set(tried.flat()).size).toBeGreaterThan(6);
   const failing = onFreePorts(1, () => Promise.reject(new MemberError("no space left")));
   await expect(failing).rejects.toThrow("no space left");
+});
+
+test("a member stops retrying its start once nobody waits for it", async () => {
+  const run = new FailingRun("", 0);
+  const answers = [true, false];
+  let endCount = 0;
+  run.end = () => endCount++;
+  run.isAwaited = () => answers.shift();
+  run.hear([RETRYING_START]);
+  const { message } = await run.ready.catch((error) => error);
+  expect([message, answers, endCount]).toEqual([BUCKET_UNAVAILABLE, [], 1]);
 });

@@ -1,5 +1,11 @@
 /** A member that runs for this program: it is followed by its log. */
-import { AWAITING_CALL, LOCAL_ORIGIN } from "../../base/embedding.ts";
+import {
+  AWAITING_CALL,
+  BUCKET_UNAVAILABLE,
+  LOCAL_ORIGIN,
+  RETRYING_START,
+} from "../../base/embedding.ts";
+import { poll, type Timer } from "../../io/index.ts";
 import { clock } from "./clock.ts";
 import { MemberError } from "./member-error.ts";
 import { describeEntry, parseLine } from "./member-log.ts";
@@ -21,6 +27,7 @@ const OVERLAP_MS = 5000;
 const SUCCESSOR_CHECK_MS = 1500;
 /** Time after which a replaced member takes over from a silent successor. */
 const SUCCESSOR_SILENCE_MS = 30_000;
+const WAITER_POLL_MS = 100;
 
 export interface RunOptions {
   /** Flags of `cairn server`. Those of the log have no effect, except for the level debug. */
@@ -36,6 +43,9 @@ export abstract class MemberRun {
   readonly ready: Promise<void>;
   /** Like `ready`, but also resolves when the member has checked its bucket and awaits a call. */
   readonly checked: Promise<void>;
+  /** If this is set, the member may retry its start only while it returns true. */
+  isAwaited: (() => boolean) | undefined;
+  #retryWatch: Timer | undefined;
   readonly #ended = new AbortController();
   readonly #onLog: RunOptions["onLog"];
   readonly #onReplaced: RunOptions["onReplaced"];
@@ -58,7 +68,10 @@ export abstract class MemberRun {
       this.signal.addEventListener("abort", () => reject(this.signal.reason));
     });
     this.checked = new Promise((resolve, reject) => {
-      this.#onChecked = resolve;
+      this.#onChecked = () => {
+        this.#retryWatch?.cancel();
+        resolve();
+      };
       this.ready.then(resolve, reject);
     });
     this.checked.catch(() => {}); // nobody waits for a member that is stopped while it starts
@@ -89,6 +102,7 @@ export abstract class MemberRun {
   protected hear(lines: readonly string[]): void {
     for (const line of lines) {
       if (line.includes(READY)) this.#noteReady();
+      else if (line.includes(RETRYING_START)) this.#watchRetry();
       else if (line.includes(AWAITING_CALL)) this.#onChecked();
       else if (line.includes(RETURNING)) this.#replacement = null;
       else if (line.includes(REPLACED)) this.#noteReplaced(line);
@@ -98,7 +112,19 @@ export abstract class MemberRun {
     this.#lines.splice(0, this.#lines.length - LAST_LINES);
   }
 
+  /** A takeover that succeeds after every call has given up would displace another instance for nothing. */
+  #watchRetry(): void {
+    this.#retryWatch?.cancel();
+    this.#retryWatch = poll(clock, WAITER_POLL_MS, async () => {
+      if (this.signal.aborted) return this.#retryWatch!.cancel();
+      if (this.#isAsked || this.isAwaited?.() !== false) return;
+      void this.end();
+      this.failed(BUCKET_UNAVAILABLE);
+    });
+  }
+
   #noteReady(): void {
+    this.#retryWatch?.cancel();
     this.#hasBeenReady = true;
     this.#isReady();
   }

@@ -2,12 +2,13 @@
 import { STORE_MISSING } from "../../base/embedding.ts";
 import type { EmbeddedLink } from "../index.ts";
 import type { ConnectOptions, Kv } from "../public/index.ts";
-import { clock, keepAliveDuring } from "./clock.ts";
+import { clock, keepAlive, keepAliveDuring } from "./clock.ts";
 import { connectStore } from "./connect-store.ts";
 import { isPortTaken } from "./free-ports.ts";
 import { KILLED } from "./member-run.ts";
 import { OpenLimits } from "./open-limits.ts";
 import type { OtherPrograms } from "./other-programs.ts";
+import { garbageLimiter } from "./program-garbage.ts";
 import { StoreHistory } from "./store-history.ts";
 
 /** Address of a client that is closed before its first call. */
@@ -36,6 +37,8 @@ export interface StartRequest {
   readonly isRestart: boolean;
   /** The history that this program wants. */
   readonly historyMs: number;
+  /** Returns whether `open` or a call is waiting for the member. */
+  readonly isAwaited?: () => boolean;
   /** If the request comes from `cairn ctl`, its executable and first arguments. It creates no store either. */
   readonly tool?: readonly string[];
 }
@@ -57,6 +60,7 @@ export class OpenStore {
   #starting: Promise<StoreMember> | null = null;
   #released: Promise<unknown> = Promise.resolve();
   #openCount = 0;
+  #waiterCount = 0;
   #generation = 0;
   /** The takeover by the current member, once a call has begun it. */
   #takeover: Promise<void> | null = null;
@@ -68,8 +72,17 @@ export class OpenStore {
   readonly #link: EmbeddedLink = {
     locate: async () => {
       this.#member?.verify?.();
-      return (await keepAliveDuring(this.#servingMember())).url;
+      return (await this.#servingMember()).url;
     },
+    addWaiter: () => {
+      const timer = keepAlive();
+      this.#waiterCount++;
+      return () => {
+        timer.cancel();
+        this.#waiterCount--;
+      };
+    },
+    noteMessage: garbageLimiter(),
     awaitsReturn: (waitedMs, timeoutMs) => this.#member?.awaitsReturn(waitedMs, timeoutMs) ?? true,
     generation: () => this.#generation,
     takeoverEndMs: () => this.#takeoverEndMs,
@@ -90,7 +103,8 @@ export class OpenStore {
     let kv: Kv;
     try {
       this.#member?.verify?.();
-      if (this.#member?.signal.aborted !== false) await limits.wait(this.#runningOrNewMember());
+      if (this.#member?.signal.aborted !== false)
+        await limits.wait(this.#runningOrNewMember()).finally(this.#link.addWaiter!());
       if (!this.#isServing) this.#takeoverEndMs = Number.POSITIVE_INFINITY;
       limits.throwIfAborted();
       const idempotencyKeys = this.#parts.isDurable;
@@ -209,7 +223,8 @@ export class OpenStore {
       await this.#released;
       const previous = this.#member;
       const historyMs = this.#history.wantedMs;
-      this.#member = await this.#parts.start({ isRestart, historyMs });
+      const isAwaited = (): boolean => this.#waiterCount > 0;
+      this.#member = await this.#parts.start({ isRestart, historyMs, isAwaited });
       this.#takeover = null;
       this.#isServing = this.#member.takeOver === undefined;
       this.#hasServed ||= this.#isServing;

@@ -6,7 +6,7 @@ import type { StartRequest, StoreMember } from "./open-store.ts";
 
 export function startPrivateMember(
   settings: MemberSettings,
-  { isRestart, historyMs }: StartRequest,
+  { isRestart, historyMs, isAwaited }: StartRequest,
 ): Promise<StoreMember> {
   const awaitsCall = settings.archive !== undefined;
   return onFreePorts(1, async ([port]) => {
@@ -17,6 +17,7 @@ export function startPrivateMember(
       historyMs,
       awaitsCall,
     });
+    member.isAwaited = isAwaited;
     member.unref();
     await member.checked;
     return {

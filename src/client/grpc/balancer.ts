@@ -6,7 +6,7 @@
  */
 import { EtcdError, GrpcCode } from "../../api/index.ts";
 import type { Timer } from "../../io/index.ts";
-import { ClosedError } from "../calls/caller.ts";
+import { ClosedError, isBucketOutage } from "../calls/caller.ts";
 import { type Endpoint, parseEndpoint } from "../calls/endpoint.ts";
 import { isTlsByDefault } from "../calls/options.ts";
 import { Connection, type ConnectionSettings } from "./connection.ts";
@@ -22,11 +22,15 @@ interface Waiter {
   reject(error: EtcdError): void;
   timer: Timer | null;
   forgetSignal(): void;
+  /** Whether it outlasts the outage of a bucket. */
+  readonly isPersistent: boolean;
+  release?: (() => void) | undefined;
 }
 
 function settle(waiter: Waiter): void {
   waiter.timer?.cancel();
   waiter.forgetSignal();
+  waiter.release?.();
 }
 
 export class Balancer {
@@ -63,6 +67,8 @@ export class Balancer {
   #newConnection(endpoint: Endpoint): Connection {
     const connection = new Connection(endpoint, this.#settings, (fatal): void => {
       if (fatal === undefined) this.#changed(connection);
+      else if (isBucketOutage(fatal))
+        this.#rejectWaiters(new EtcdError(GrpcCode.Unavailable, fatal), true);
       else this.#rejectWaiters(new EtcdError(GrpcCode.Aborted, fatal));
     });
     return connection;
@@ -73,7 +79,7 @@ export class Balancer {
   }
 
   /** The next connection that is up; waits for one until `deadlineMs` (monotonic) or `signal`. */
-  pick(deadlineMs: number, signal?: AbortSignal): Promise<Connection> {
+  pick(deadlineMs: number, signal?: AbortSignal, isPersistent = false): Promise<Connection> {
     const ready = this.#nextReady();
     if (ready !== null) return Promise.resolve(ready);
     if (this.#closed) return Promise.reject(new ClosedError());
@@ -83,7 +89,11 @@ export class Balancer {
       );
     }
     return new Promise((resolve, reject) =>
-      this.#wait({ resolve, reject, timer: null, forgetSignal() {} }, deadlineMs, signal),
+      this.#wait(
+        { resolve, reject, timer: null, forgetSignal() {}, isPersistent },
+        deadlineMs,
+        signal,
+      ),
     );
   }
 
@@ -96,6 +106,7 @@ export class Balancer {
       }
     };
     this.#waiters.add(waiter);
+    waiter.release = this.#settings.embedded?.addWaiter?.();
     if (deadlineMs !== Number.POSITIVE_INFINITY) {
       const delay = Math.max(0, deadlineMs - clock.monotonicMs());
       waiter.timer = clock.setTimer(delay, () => giveUp(this.#deadlineError()));
@@ -176,12 +187,13 @@ export class Balancer {
     }
   }
 
-  #rejectWaiters(error: EtcdError): void {
+  #rejectWaiters(error: EtcdError, isTransient = false): void {
     for (const waiter of this.#waiters) {
+      if (isTransient && waiter.isPersistent) continue;
+      this.#waiters.delete(waiter);
       settle(waiter);
       waiter.reject(error);
     }
-    this.#waiters.clear();
   }
 
   close(): void {

@@ -42,7 +42,7 @@ export class Connection {
   lastFailure = "";
   peer: PeerAddresses | null = null;
   readonly #settings: ConnectionSettings;
-  /** `fatal` is the reason why waiting for the connection is futile. */
+  /** `fatal` is the reason why an embedded member could not start. */
   readonly #onChange: (fatal?: string) => void;
   #session: ClientSession | null = null;
   /** Earlier sessions that finish their calls. */
@@ -81,6 +81,8 @@ export class Connection {
     if (this.state === "closed") return;
     if ("endpoint" in result) return this.#dial(result.endpoint);
     this.state = "idle";
+    // Calls that keep waiting try again after this pause, and a new call does so at once.
+    this.#pause(this.#backoff.nextMs(RETRY_DELAY_MS_MAX)).unref?.();
     this.#settings.onConnectionChange?.(this.endpoint.name, result.failure);
     this.#onChange(result.failure);
   }

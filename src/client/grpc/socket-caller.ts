@@ -99,14 +99,16 @@ export class SocketCaller extends ClusterCaller<ClientMethod, Uint8Array, Uint8A
   ): Promise<OpenStream> {
     const method = methodOf(path);
     const deadline = this.deadlineOf(options);
-    const connection = await this.#pick(deadline).catch((error: EtcdError) => {
+    const connection = await this.#pick(deadline, options).catch((error: EtcdError) => {
       this.#sayFailure(method, 0, error, null);
       throw this.finalError(error, deadline);
     });
+    this.#startDeferredTimeout(deadline);
     let timer: { cancel(): void } | null = null;
     const abort = () => call.cancel();
     const call = this.#open(connection, method, options, deadline, {
       onMessage: (message) => {
+        this.#options.embedded?.noteMessage?.(message.length);
         try {
           listener.onMessage(method.decodeResponse(message) as never);
         } catch (error) {
@@ -157,9 +159,13 @@ export class SocketCaller extends ClusterCaller<ClientMethod, Uint8Array, Uint8A
     let connection: Connection | null = null;
     let outcome: Uint8Array | EtcdError;
     try {
-      connection = await this.#pick(deadline);
+      // Calls that have waited keep their order, because each takes the same steps from here until it is sent.
+      connection = await this.#pick(deadline, options);
+      this.#startDeferredTimeout(deadline);
       const write = options.idempotentWrite;
-      if (write && !(await this.#admits(connection, write, deadline))) throw errUnsafeRetry;
+      // The member of `open` is known to echo keys, so only a retry has to make sure.
+      if (write?.isInDoubt === false && this.#options.embedded?.addWaiter) write.admit(true);
+      else if (write && !(await this.#admits(connection, write, deadline))) throw errUnsafeRetry;
       outcome = await this.#send(connection, method, frame, options, deadline, write?.key);
     } catch (error) {
       if (!(error instanceof EtcdError)) throw error;
@@ -235,6 +241,7 @@ export class SocketCaller extends ClusterCaller<ClientMethod, Uint8Array, Uint8A
           timer?.cancel();
           if (key !== undefined && error === null) this.#echoes.set(connection, call.hasEcho);
           deadline.signal?.removeEventListener("abort", abort);
+          this.#options.embedded?.noteMessage?.(frame.length + (answer?.length ?? 0));
           const missing = new EtcdError(GrpcCode.Internal, "the response contains no message");
           resolve(error ?? answer ?? missing);
         },
@@ -280,15 +287,14 @@ export class SocketCaller extends ClusterCaller<ClientMethod, Uint8Array, Uint8A
     return new GrpcCall(session, request, this.#receiveBytesMax, listener);
   }
 
-  #pick(deadline: Deadline): Promise<Connection> {
-    if (deadline.signal?.aborted) return Promise.reject(errContextCanceled);
-    const { atMs, deferredMs, signal } = deadline;
-    const picked = this.#balancer.pick(atMs, signal);
-    if (deferredMs === undefined) return picked;
-    return picked.then((connection) => {
-      deadline.atMs = Math.min(atMs, this.clock.monotonicMs() + deferredMs);
-      return connection;
-    });
+  #pick({ atMs, signal }: Deadline, { isRetried, timeoutMs }: CallOptions): Promise<Connection> {
+    if (signal?.aborted) return Promise.reject(errContextCanceled);
+    return this.#balancer.pick(atMs, signal, isRetried === true && timeoutMs === undefined);
+  }
+
+  #startDeferredTimeout(deadline: Deadline): void {
+    if (deadline.deferredMs === undefined) return;
+    deadline.atMs = Math.min(deadline.atMs, this.clock.monotonicMs() + deadline.deferredMs);
   }
 
   protected encode(method: ClientMethod, request: unknown): Uint8Array {

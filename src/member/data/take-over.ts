@@ -9,6 +9,7 @@ import {
   type Instance,
   type StartedTimeline,
 } from "../../archive/index.ts";
+import { BUCKET_UNAVAILABLE, RETRYING_START } from "../../base/embedding.ts";
 import { REPLACED_MEMBER } from "../../base/member-paths.ts";
 import { takeOnce } from "../../base/once.ts";
 import { Backoff, ObjectStoreError, pause, UNREACHABLE } from "../../io/index.ts";
@@ -86,18 +87,35 @@ export class Takeover {
       return await this.#attempt(plan, facts);
     } catch (error) {
       if (!(error instanceof ObjectStoreError || error instanceof ArchiveProblem)) throw error;
+      const isTransient = error instanceof ObjectStoreError && error.isTransient;
       // A store that cannot be reached at all is more likely misconfigured than busy.
-      const isBusy =
-        error instanceof ObjectStoreError && error.isTransient && error.code !== UNREACHABLE;
+      const isBusy = isTransient && error.code !== UNREACHABLE;
       this.#untilMs ??= clock.monotonicMs() + RETRY_FOR_MS;
       if (!isBusy || (this.#retries >= RETRIES_MIN && clock.monotonicMs() >= this.#untilMs)) {
-        throw new StartProblem(`--archive: ${error.message}`);
+        const verdict = isTransient && !this.#policy.claimsAtStart ? `; ${BUCKET_UNAVAILABLE}` : "";
+        throw new StartProblem(`--archive: ${error.message}${verdict}`);
       }
       this.#retries++;
-      logger.warn("failed to open the archive; retrying", { error: error.message });
+      logger.warn(RETRYING_START, { error: error.message });
       await pause(clock, this.#backoff.nextMs(RETRY_MS_MAX));
       return null;
     }
+  }
+
+  /** Throws StartProblem if a new, empty store would hide a data directory that was copied to the bucket. */
+  async #refuseUpload(): Promise<void> {
+    if (!this.#policy.refusesUploads) return;
+    const { store } = this.#archive;
+    // The takeover reports a bucket that cannot be listed.
+    const copies = await store.list("member/snap/").catch((error: ObjectStoreError) => {
+      if (error.isTransient) throw error;
+      return [];
+    });
+    if (copies.length === 0 || (await this.#archive.timelines()).length > 0) return;
+    throw new StartProblem(
+      `${store.url} contains a copy of a data directory, but a store in a bucket has another ` +
+        'format. To convert the directory, follow "Move a store" in docs/guides/embedding.md',
+    );
   }
 
   async #attempt(plan: StartPlan, facts: ArchiveFacts): Promise<ArchivedStart | ArchiveFacts> {
@@ -113,7 +131,10 @@ export class Takeover {
       case "inspect":
         return addFact(start, facts, plan.fact as ArchiveFact);
       case "check-access":
-        await Promise.all([archive.prepare(), checkWritePermission(archive)]);
+        await Promise.all([
+          archive.prepare(() => this.#refuseUpload()),
+          checkWritePermission(archive),
+        ]);
         return { ...facts, claim: "checked" };
       case "resume":
         return { ...facts, laterWake: await resumeAfterStop(archive, options) };
@@ -146,6 +167,7 @@ export class Takeover {
       }
       case "found": {
         const { clusterId } = facts.founding!;
+        await this.#refuseUpload();
         if (policy.archiveIsOnlyCopy) await archive.requireAtomicity();
         const begun = await beginCluster(archive, instance, clusterId, replaySettingsOf(options));
         // Another instance may have been faster.

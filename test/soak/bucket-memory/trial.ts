@@ -9,10 +9,21 @@ import { until } from "../../support/until.ts";
 
 export const HISTORIES = ["fill", "overwrite", "queue"];
 const MIB = 1024 * 1024;
+/** Memory of an empty program and its member under load. */
+const RUNTIMES_MIB = 100;
+/** Memory that even the largest program leaves to its store. */
+const STORE_MIB_MIN = 12;
+const AMPLE_MIB = 8192;
 
-/** Every history writes more than its container can hold. */
-export function drawTask(seed, limitMib, history) {
-  const random = new SeededRandom(Bun.hash.crc32(`${seed} ${limitMib} ${history}`));
+/**
+ * The program holds the fraction `share` of the memory beside the runtimes, and the store takes the fraction `size` of
+ * what could still be restored. Without a size, the history writes more than its container can hold.
+ */
+export function drawTask(seed, cell) {
+  const { limitMib, share, size, history } = cell;
+  const random = new SeededRandom(Bun.hash.crc32(`${seed} ${JSON.stringify(cell)}`));
+  const ownMib = Math.floor((limitMib - RUNTIMES_MIB - STORE_MIB_MIN) * share);
+  const writtenMib = size ? (limitMib - RUNTIMES_MIB - ownMib) * size : limitMib - ownMib;
   const [valueBytes, batch] = random.pick([
     [500, 100],
     [5000, 10],
@@ -20,12 +31,12 @@ export function drawTask(seed, limitMib, history) {
     [200_000, 1],
   ]);
   return {
-    history,
+    ...cell,
     valueBytes,
     batch,
-    ownMib: random.pick([0, Math.floor((limitMib - 128) / 3)]),
+    ownMib,
     keyCount: history === "queue" ? 1 : 10,
-    writeCount: Math.ceil((limitMib * MIB * 0.75) / (valueBytes * batch)),
+    writeCount: Math.ceil((writtenMib * MIB * 0.75) / (valueBytes * batch)),
     retention: random.pick(["1s", "1h"]),
     isClean: random.chance(0.5),
   };
@@ -36,7 +47,7 @@ async function runStep(project, bucket, limitMib, task) {
   const env = Object.assign({ PATH: process.env.PATH }, NO_METADATA_SERVICES, bucket.environment);
   const cmd = [
     ...group.join,
-    task.runtime ?? process.execPath,
+    task.runtime === "node" ? "node" : process.execPath,
     "program.mjs",
     JSON.stringify(task),
   ];
@@ -55,29 +66,39 @@ async function runStep(project, bucket, limitMib, task) {
     return ids.length === 0;
   });
   group.remove();
-  if (wasKilled) throw new Error(`the kernel killed a process in the step "${task.step}"`);
+  if (wasKilled)
+    throw new Error(
+      `the kernel killed a process in the step "${task.step}": ${(await errors).slice(-300)}`,
+    );
   if (value === undefined)
     throw new Error(`the step "${task.step}" failed: ${(await errors).slice(-3000)}`);
   return Object.assign(JSON.parse(Buffer.from(value).toString()), { peakMib });
 }
 
-/** Returns a summary, or throws what went wrong. */
-export async function runTrial(project, limitMib, task) {
-  copyFileSync(join(import.meta.dir, "program.mjs"), join(project, "program.mjs"));
+/** Returns a summary, or throws what went wrong. `filler` is the project that writes the store. */
+export async function runTrial(project, task, restarts = 1, filler = project) {
+  for (const each of [project, filler])
+    copyFileSync(join(import.meta.dir, "program.mjs"), join(each, "program.mjs"));
   await using bucket = new S3StandIn();
   const run = (step, isClean) =>
-    runStep(project, bucket, limitMib, Object.assign({}, task, { step, isClean }));
-  const written = await run("write", task.isClean);
-  if ((written.rejection !== null) !== (task.history === "fill")) {
+    runStep(project, bucket, task.limitMib, { ...task, step, isClean });
+  const written = await (task.size
+    ? runStep(filler, bucket, AMPLE_MIB, { ...task, step: "write" })
+    : run("write", task.isClean));
+  const isFull = task.history === "fill" && !task.size;
+  if ((written.rejection !== null) !== isFull) {
     throw new Error(`unexpected end of the writes: ${JSON.stringify(written)}`);
   }
-  const starts = [await run("read", !task.isClean), await run("empty", true)];
-  if (
-    starts.some(({ keys, revisions }) => keys !== written.keys || revisions !== written.revisions)
-  ) {
-    throw new Error(`the store has changed: ${JSON.stringify([written, ...starts])}`);
+  const steps = [written, await run("use", !task.isClean)];
+  for (let count = 0; isFull && count < restarts; count++) steps.push(await run("grow", true));
+  steps.push(await run("empty", true));
+  if (steps.some(({ before }, at) => at > 0 && before !== steps[at - 1].after)) {
+    throw new Error(`the store has changed: ${JSON.stringify(steps)}`);
   }
-  const writtenMb = Math.round((written.writes * task.batch * task.valueBytes) / 1e6);
-  const peaksMib = [written, ...starts].map(({ peakMib }) => peakMib);
-  return { writtenMb, keys: written.keys, bases: bucket.names("/base/").length, peaksMib };
+  const writtenMb = steps.map(({ writes }) => (writes * task.batch * task.valueBytes) / 1e6);
+  // The first restarts may use the memory that garbage had taken when the store became full.
+  const gainedMb = writtenMb.slice(2 + Math.ceil(restarts / 2), -1).reduce((a, b) => a + b, 0);
+  if (gainedMb > task.limitMib / 32) throw new Error(`restarts have gained room: ${writtenMb}`);
+  const [peaksMib, seconds] = ["peakMib", "seconds"].map((name) => steps.map((each) => each[name]));
+  return { writtenMb, bases: bucket.names("/base/").length, peaksMib, seconds };
 }

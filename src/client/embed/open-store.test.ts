@@ -1,0 +1,91 @@
+// The calls that wait for the takeover of a bucket, with a member whose takeovers the test decides.
+import { afterEach, beforeEach, expect, test } from "bun:test";
+import { until } from "../../../test/support/until.ts";
+import { BUCKET_UNAVAILABLE } from "../../base/embedding.ts";
+import { FakeMember } from "../testing/fake-member.ts";
+import { OpenStore } from "./open-store.ts";
+
+const OUTAGE = `503; ${BUCKET_UNAVAILABLE}`;
+
+let member;
+let kv;
+let received;
+let takeOver;
+let isAwaited;
+let takeoverCount;
+
+beforeEach(async () => {
+  received = [];
+  takeoverCount = 0;
+  // It never responds, so that a call which waits for another one is never sent.
+  member = await FakeMember.start((name, { key = [] }) => received.push(name + Buffer.from(key)));
+  const start = async (request) => {
+    const exit = new AbortController();
+    isAwaited = request.isAwaited;
+    return {
+      url: `http://${member.endpoint}`,
+      signal: exit.signal,
+      release: async () => {},
+      takeOver: async () => {
+        const failure = await takeOver(++takeoverCount);
+        if (failure) exit.abort(new Error(failure));
+        exit.signal.throwIfAborted();
+      },
+    };
+  };
+  const store = new OpenStore({ name: "store", start, isDurable: true, onClosed() {} });
+  kv = await store.open(undefined, null);
+});
+afterEach(async () => {
+  await kv.close();
+  member.stop();
+});
+
+const failureOf = (call) => call.catch((error) => error);
+const ORDINARY = [
+  ["a put", () => kv.put("a", "1")],
+  ["a get with a long timeout", () => kv.get("a", { timeout: "1h" })],
+  ["an increment", () => kv.increment("a")],
+  ["a transaction", () => kv.transaction((t) => t.get("a"))],
+  ["a lease", () => kv.lease("1m")],
+  ["tryLock", () => kv.tryLock("a")],
+];
+const PERSISTENT = [
+  ["a watch", () => kv.watch("a").next()],
+  ["a watch with a snapshot", () => kv.watch("a", { snapshot: true }).next()],
+  ["a lock", () => kv.lock("a")],
+  ["an election", () => kv.elect("a", "me").next()],
+];
+
+test.each(ORDINARY)("%s is unavailable after one takeover in an outage", async (_name, call) => {
+  takeOver = () => OUTAGE;
+  expect(await failureOf(call())).toMatchObject({ code: "UNAVAILABLE", mayHaveHappened: false });
+  expect([takeoverCount, isAwaited()]).toEqual([1, false]);
+});
+
+test.each([...ORDINARY, ...PERSISTENT])("%s fails with a permanent error", async (_name, call) => {
+  takeOver = () => "403";
+  expect(await failureOf(call())).toMatchObject({ code: "FAILED", message: "403" });
+});
+
+test.each(PERSISTENT)("%s outlasts an outage", async (_name, call) => {
+  takeOver = (count) => count === 1 && OUTAGE;
+  failureOf(call());
+  await failureOf(kv.get("b"));
+  expect(isAwaited()).toBe(true);
+  await until(() => received.length > 0);
+});
+
+test("waiting calls are sent in order, without awaiting each other", async () => {
+  takeOver = () => {};
+  const calls = [kv.put("1", ""), kv.put("2", "", { timeout: "1h" }), kv.get("3"), kv.put("4", "")];
+  calls.forEach(failureOf);
+  await until(() => received.length === calls.length);
+  expect(received).toEqual(["Put1", "Put2", "Range3", "Put4"]);
+});
+
+test("nobody waits for a takeover whose calls have timed out", async () => {
+  takeOver = () => new Promise(() => {});
+  expect((await failureOf(kv.get("a", { timeout: 1 }))).code).toBe("TIMEOUT");
+  expect(isAwaited()).toBe(false);
+});

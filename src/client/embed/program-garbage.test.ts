@@ -1,0 +1,21 @@
+import { expect, test } from "bun:test";
+import { garbageLimiter } from "./program-garbage.ts";
+
+const MIB = 1024 * 1024;
+
+test.each([
+  [Infinity, 1, { measurements: 4, collections: 0 }],
+  [128, 1, { measurements: 8, collections: 0 }],
+  [128, 32, { measurements: 2, collections: 2 }],
+  [32, 1, { measurements: 32, collections: 32 }],
+  [0, 1 / 64, { measurements: 128, collections: 128 }],
+])("with %p MiB free, 64 MiB in messages of %p MiB cost %j", (freeMib, messageMib, expected) => {
+  const counts = { measurements: 0, collections: 0 };
+  const measure = () => {
+    counts.measurements++;
+    return freeMib * MIB;
+  };
+  const noteMessage = garbageLimiter(measure, () => counts.collections++);
+  for (let mib = 0; mib < 64; mib += messageMib) noteMessage(messageMib * MIB);
+  expect(counts).toEqual(expected);
+});

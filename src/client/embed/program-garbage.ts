@@ -1,0 +1,55 @@
+/**
+ * Collects the program's garbage while its control group is short of memory. The runtime assumes that it has the whole
+ * limit to itself, so the discarded pages of a list would pile up in memory that the member already uses.
+ */
+import { readFileSync } from "node:fs";
+import { setFlagsFromString } from "node:v8";
+import { runInNewContext } from "node:vm";
+import { controlGroupMemory } from "../../io/index.ts";
+
+const MIB = 1024 * 1024;
+/** Free memory below which the group is short. */
+const SHORT_BYTES = 64 * MIB;
+/** Free memory that each byte of a message needs, for its copies in both processes and a margin. */
+const FREE_BYTES_PER_BYTE = 16;
+/** Range of the traffic between two measurements. */
+const STEP_BYTES_MIN = MIB / 2;
+const STEP_BYTES_MAX = 16 * MIB;
+
+/** Returns a function that must be called with the size of each request and response. */
+export function garbageLimiter(
+  freeBytes: () => number = groupFreeBytes,
+  collect: () => void = collectGarbage,
+): (bytes: number) => void {
+  let untilCheckBytes = STEP_BYTES_MIN;
+  return (bytes) => {
+    untilCheckBytes -= bytes;
+    if (untilCheckBytes > 0) return;
+    const free = freeBytes();
+    if (free < SHORT_BYTES + 4 * bytes) collect();
+    untilCheckBytes = Math.max(
+      STEP_BYTES_MIN,
+      Math.min(STEP_BYTES_MAX, free / FREE_BYTES_PER_BYTE),
+    );
+  };
+}
+
+function groupFreeBytes(): number {
+  return controlGroupMemory(readFileSync)?.freeBytes ?? Number.POSITIVE_INFINITY;
+}
+
+let gc: (() => void) | undefined;
+
+function collectGarbage(): void {
+  const { Bun } = globalThis as { Bun?: { gc(isSynchronous: boolean): void } };
+  if (Bun !== undefined) return void Bun.gc(true);
+  try {
+    // V8 adds the function only to contexts that are created after the flag was set.
+    if (gc === undefined) setFlagsFromString("--expose-gc");
+    gc ??= runInNewContext("gc") as () => void;
+    gc();
+  } catch {
+    // This runtime does not let a program collect.
+    gc = () => {};
+  }
+}
