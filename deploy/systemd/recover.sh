@@ -17,20 +17,32 @@ set -euo pipefail
 say() { echo "recover: $*"; }
 fail() { echo "recover: $*" >&2; exit 1; }
 
+unit_property() { systemctl show etcd --property="$1" --value 2>/dev/null || true; }
+
 # Prints the service's variables in the order in which systemd applies them: those of the unit, and then its files.
 # The file in which this script passes --force-new-cluster is left out.
 service_variables() {
   local file files
-  { systemctl show etcd --property=Environment --value | xargs -r printf '%s\n' | grep -v ^PATH=; } 2>/dev/null || true
-  files=$(systemctl show etcd --property=EnvironmentFiles --value 2>/dev/null | sed -n 's/ (ignore_errors=.*)$//p') || true
+  { unit_property Environment | xargs -r printf '%s\n' | grep -v ^PATH=; } 2>/dev/null || true
+  files=$(unit_property EnvironmentFiles | sed -n 's/ (ignore_errors=.*)$//p')
   while IFS= read -r file; do
     [[ $file == /run/etcd-force-new-cluster || ! -r $file ]] || { cat "$file" && echo; }
   done <<<"${files:-$1}"
 }
 
+# Exports the service's flags as the variables that they override. A flag whose value is itself a variable is skipped.
+export_flags() {
+  local flag
+  while read -r flag; do
+    [[ $flag != *'$'* && $flag =~ ^([a-z-]+)([=\ ]+(.*))?$ ]] || continue
+    export "ETCD_$(tr a-z- A-Z_ <<<"${BASH_REMATCH[1]}")=${BASH_REMATCH[3]:-true}"
+  done < <(unit_property ExecStart | sed -n 's/.*argv\[\]=\([^;]*\);.*/\1/p' | sed 's/ [$][A-Z_]* *$//' |
+    { cat && echo " ${DAEMON_ARGS:-}"; } | tr -d "\"'" | awk '{ n = split($0, flags, / --?/); for (i = 2; i <= n; i++) if (flags[i] !~ /= *$/) print flags[i] }')
+}
+
 # Exports the member's settings, which include the archive's credentials. Their files are not shell scripts.
 load_settings() {
-  local conf=/etc/etcd/etcd.conf line name value
+  local conf=/etc/etcd/etcd.conf line name value directory
   [ -r "$conf" ] || fail "cannot read $conf; this command requires root on a machine that has a member installed"
   for name in cairn curl; do command -v $name >/dev/null || fail "$name was not found in PATH"; done
   unset "${!ETCD_@}" "${!ETCDCTL_@}"
@@ -40,9 +52,11 @@ load_settings() {
     case "$value" in \"*\" | \'*\') value=${value:1:-1} ;; esac
     export "$name=$value"
   done <<<"$(service_variables "$conf")"
+  export_flags
   [ -z "${ETCD_CONFIG_FILE:-}" ] || fail "this script cannot read the settings in $ETCD_CONFIG_FILE; follow the manual steps in docs/reference/offline-recovery.md"
-  data=${ETCD_DATA_DIR:-} data=${data%/} wal=${ETCD_WAL_DIR:-} wal=${wal%/}
-  [[ $data == /* && ${wal:-/} == /* ]] || fail "ETCD_DATA_DIR, and ETCD_WAL_DIR if it is set, must be absolute paths in $conf. If the service passes them as flags, follow the manual steps in docs/reference/offline-recovery.md"
+  directory=$(unit_property WorkingDirectory)
+  data=${ETCD_DATA_DIR:-${directory:+$directory/${ETCD_NAME:-default}.etcd}} data=${data%/} wal=${ETCD_WAL_DIR:-} wal=${wal%/}
+  [[ $data == /* && ${wal:-/} == /* ]] || fail "ETCD_DATA_DIR, and ETCD_WAL_DIR if it is set, must be absolute paths in $conf"
   log_file=$(tr , '\n' <<<"${ETCD_LOG_OUTPUTS:-}" | sed -n '\|^/|{p;q}') log_offset=/run/etcd-recover-log-offset
   case "${ETCD_SELF_MANAGED:-}" in 1 | [tT]*) fail "this cluster is self-managed; use 'cairn ctl restore' or 'cairn util recover-quorum', as described in docs/guides/recovery.md" ;; esac
   case "${ETCD_FORCE_NEW_CLUSTER:-}" in 1 | [tT]*) fail "remove ETCD_FORCE_NEW_CLUSTER from $conf, because it applies to every start" ;; esac

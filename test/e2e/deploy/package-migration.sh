@@ -106,16 +106,18 @@ migrate() {
   package --install "$@" cairn-kv_1_*.deb
 }
 
-# recover.sh must find the running member. If the settings are flags or YAML, it must say that it cannot read them.
+# recover.sh must find the running member. If the settings are YAML, it must say that it cannot read them.
 check_recovery_script() (
   expected='the cluster has a quorum'
-  if [ -e /srv/etcd.yml ] || [[ $(directive ExecStart) == *--data-dir* ]]; then expected='follow the manual steps'; fi
+  [ ! -e /srv/etcd.yml ] || expected='follow the manual steps'
   if [ ! -d /run/systemd/system ]; then
     # shellcheck disable=SC2317
     systemctl() {
       case $* in
         *=EnvironmentFiles*) directive EnvironmentFile | sed 's/^-//; s/$/ (ignore_errors=yes)/' ;;
         *=Environment*) directive Environment | xargs ;;
+        *=ExecStart*) echo "{ path=/usr/bin/etcd ; argv[]=$(directive ExecStart) ; ignore_errors=no }" ;;
+        *=WorkingDirectory*) directive WorkingDirectory | tail -n 1 ;;
       esac
     }
     export -f systemctl directive
