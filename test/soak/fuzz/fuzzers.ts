@@ -72,7 +72,10 @@ export const fuzzers: readonly Fuzzer[] = [
     name: "snapshot-crash",
     about: "crashes at every write of two received snapshots",
     file: "src/server/snapshots/state-replacement.crash.test.ts",
-    environment: times("CAIRN_SNAPSHOT_CRASH_SEEDS", 10),
+    environment: (round) => ({
+      ...times("CAIRN_SNAPSHOT_CRASH_SEEDS", 10)(round),
+      CAIRN_SHARE: "1",
+    }),
   },
   { name: "freelist", about: "free pages against a set", file: "src/bbolt/freelist.test.ts" },
   {
