@@ -54,7 +54,8 @@ export interface BucketProtocol<Credentials> {
   /** Returns the conditional write of an object, without its body. */
   createRequest(key: string, md5: string): HttpRequest;
   objectRequest(method: "GET" | "DELETE", key: string): HttpRequest;
-  listUrl(prefix: string, token: string): string;
+  /** `after` is empty, or a key up to which the store may leave objects out. */
+  listUrl(prefix: string, token: string, after: string): string;
   /** Returns null if the text is truncated, or comes from something other than the store. */
   parseListing(text: string): Listing | null;
   parseRejection(response: HttpResponse, method: string): Rejection;
@@ -72,6 +73,7 @@ export class BucketStore<Credentials> implements StoreBackend {
   /** Corrects the time in signatures, and nothing else. */
   #clockOffsetMs = 0;
   #defect: string | null = null;
+  #dateMs = 0;
 
   constructor({ url, prefix }: BucketAddress, protocol: BucketProtocol<Credentials>) {
     this.url = url;
@@ -94,6 +96,10 @@ export class BucketStore<Credentials> implements StoreBackend {
     return response !== null;
   }
 
+  latestDateMs(): number {
+    return this.#dateMs;
+  }
+
   knownDefect(): string | null {
     return this.#defect;
   }
@@ -104,9 +110,14 @@ export class BucketStore<Credentials> implements StoreBackend {
     return response?.body ?? null;
   }
 
-  async list(prefix: string, attempt: StoreAttempt, token: string): Promise<ListPage> {
+  async list(
+    prefix: string,
+    attempt: StoreAttempt,
+    token: string,
+    after: string = "",
+  ): Promise<ListPage> {
     const label = `list ${this.url}/${prefix}`;
-    const url = this.#protocol.listUrl(this.#prefix + prefix, token);
+    const url = this.#protocol.listUrl(this.#prefix + prefix, token, after && this.#prefix + after);
     const { body, headers } = (await this.#send(label, { method: "GET", url }, attempt))!;
     const listing = this.#protocol.parseListing(utf8Text(body));
     if (listing === null) {
@@ -151,6 +162,7 @@ export class BucketStore<Credentials> implements StoreBackend {
     const rejection = response.ok ? null : this.#protocol.parseRejection(response, request.method);
     if (rejection === null || (expected !== undefined && rejection[expected])) {
       this.#accepted = credentials;
+      this.#dateMs = Math.max(this.#dateMs, Date.parse(response.headers.get("date") ?? "") || 0);
       return rejection === null ? response : null;
     }
     const { code, hint, isUnauthenticated } = rejection;
