@@ -16,9 +16,9 @@ export const MEMBER_SCRIPT_KEY = `cairn-kv.member-script.${CAIRN_VERSION}`;
 /**
  * How a program runs its member: with `startMember` or `startCluster` at a fixed address ("started"), with
  * `startMember` on a free port ("private"), with `open` for itself ("opened"), or with `open` together with other
- * programs ("shared").
+ * programs ("shared"). A "joined" member is one of several on a shared bucket.
  */
-export type Embedding = "started" | "private" | "opened" | "shared";
+export type Embedding = "started" | "private" | "opened" | "shared" | "joined";
 
 /** Environment variable that passes the `Embedding` to a member's process. */
 export const EMBEDDING_VARIABLE = "CAIRN_EMBEDDING";

@@ -68,6 +68,7 @@ export interface Surroundings extends Pick<Environment, "objectsPerMerge" | "has
   /** Only those of the first member of a process are read. */
   readonly flags: Partial<Config>;
   readonly options?: Partial<MemberOptions>;
+  readonly host?: Partial<MemberHost>;
   readonly network: SimNetwork;
   /** Null for a member without --archive. */
   readonly bucket: Bucket | null;
@@ -270,6 +271,7 @@ export abstract class SupervisedMember {
       ...flags,
     };
     const host: MemberHost = {
+      ...this.surroundings().host,
       log: this.#createLogger(),
       opened: (running) => this.latest.#onOpened(running),
       fail: (error) => this.latest.#fail(error),

@@ -4,9 +4,11 @@ import {
   type ArchiveFiles,
   ArchiveProblem,
   beginCluster,
+  checkSharable,
   checkWritePermission,
   type Epoch,
   type Instance,
+  SHARED,
   type StartedTimeline,
 } from "../../archive/index.ts";
 import { BUCKET_UNAVAILABLE, RETRYING_START } from "../../base/embedding.ts";
@@ -66,7 +68,8 @@ export class Takeover {
     this.#archive = archive;
     this.#options = options;
     this.#policy = policy;
-    this.#instance = { id: archive.randomId(), host: hostname(), isSynced: policy.isSynced };
+    const id = (policy.options.sharesLog ? SHARED : "") + archive.randomId();
+    this.#instance = { id, host: hostname(), isSynced: policy.isSynced };
     this.#backoff = new Backoff(RETRY_MS_MIN, options.random);
   }
 
@@ -167,6 +170,13 @@ export class Takeover {
       }
       case "found": {
         const { clusterId } = facts.founding!;
+        if (!policy.mayFound) {
+          throw new StartProblem(
+            `the store in ${archive.store.url} was deleted while this program had it open; ` +
+              "check the bucket, and then restart the program",
+          );
+        }
+        if (policy.options.sharesLog) checkSharable(archive, null);
         await this.#refuseUpload();
         if (policy.archiveIsOnlyCopy) await archive.requireAtomicity();
         const begun = await beginCluster(archive, instance, clusterId, replaySettingsOf(options));
