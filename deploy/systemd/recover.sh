@@ -53,7 +53,9 @@ load_settings() {
     export "$name=$value"
   done <<<"$(service_variables "$conf")"
   export_flags
-  [ -z "${ETCD_CONFIG_FILE:-}" ] || fail "this script cannot read the settings in $ETCD_CONFIG_FILE; follow the manual steps in docs/reference/offline-recovery.md"
+  # A YAML file replaces all other settings, so they count only if they repeat its values.
+  [ -z "${ETCD_CONFIG_FILE:-}" ] || { grep -qF "${ETCD_DATA_DIR:-(unset)}" "$ETCD_CONFIG_FILE" && grep -qF "${ETCD_ADVERTISE_CLIENT_URLS:-(unset)}" "$ETCD_CONFIG_FILE"; } ||
+    fail "this script cannot read the settings in $ETCD_CONFIG_FILE; follow the manual steps in docs/reference/offline-recovery.md"
   directory=$(unit_property WorkingDirectory)
   data=${ETCD_DATA_DIR:-${directory:+$directory/${ETCD_NAME:-default}.etcd}} data=${data%/} wal=${ETCD_WAL_DIR:-} wal=${wal%/}
   [[ $data == /* && ${wal:-/} == /* ]] || fail "ETCD_DATA_DIR, and ETCD_WAL_DIR if it is set, must be absolute paths in $conf"

@@ -28,13 +28,12 @@ import type { SharedTask } from "./shared-task.ts";
 import { PROGRESS_NOTIFY_INTERVAL_MS_MIN, type WatchServiceParts } from "./watch-limits.ts";
 import type { WatchResponseEncoder } from "./watch-response-encoder.ts";
 import { WatchSender, type WatchSenderOwner } from "./watch-sender.ts";
+import type { WatchStreamUse } from "./watch-stream-use.ts";
 
 const errLoginRequired = new EtcdError(
   GrpcCode.Unavailable,
   "etcdserver: authentication was enabled; log in and resume the watch",
 );
-
-import type { WatchStreamUse } from "./watch-stream-use.ts";
 
 /**
  * Watch id in responses that concern no watcher: refused creates, and progress of the whole stream.

@@ -229,7 +229,7 @@ long.needs("logrotate").test("logrotate rotates every log but the audit log", ()
   writeFileSync(join(directory, "rule"), rule.replaceAll("/var/log/etcd", directory), {
     mode: 0o644,
   });
-  const prefixes = [..."audit-2"].map((_, at) => "audit-2".slice(0, at + 1));
+  const prefixes = [..."audit-2027-02"].map((_, at) => "audit-2027-02".slice(0, at + 1));
   const names = ["etcd", ...prefixes, ...prefixes.map((each) => `${each}x`)];
   for (const name of [...names, "audit-2027-02-03T12-00-00.000"])
     writeFileSync(join(directory, `${name}.log`), "line\n");

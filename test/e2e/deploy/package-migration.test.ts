@@ -175,7 +175,8 @@ describe("a migration from the distribution's etcd", () => {
       ./cairn util snapshot restore /tmp/before.db --data-dir /var/lib/etcd/default
       chown -R etcd: /var/lib/etcd/default
       start
-      ctl get secret | grep kept`);
+      ctl get secret | grep kept
+      check_recovery_script`);
   });
 
   test("a fresh machine starts, in the directory that its drop-in names", () => {
@@ -185,7 +186,8 @@ describe("a migration from the distribution's etcd", () => {
       package --install cairn-kv_2_*.deb
       install -d -o etcd /srv/volume
       start
-      ls /srv/volume/member`);
+      ls /srv/volume/member
+      check_recovery_script`);
     expect(output).not.toContain("had etcd");
   });
 
@@ -197,7 +199,8 @@ describe("a migration from the distribution's etcd", () => {
       package --install cairn-kv_2_*.deb
       cmp /etc/etcd/etcd.conf /tmp/conf
       install -d -o etcd /var/lib/etcd
-      start`);
+      start
+      check_recovery_script`);
     expect(output).toContain("warning: this machine had etcd");
   });
 });

@@ -6,9 +6,9 @@ import { memberFlags, removeServerDirectories, start } from "../../support/serve
 
 afterAll(removeServerDirectories);
 
-async function startWithSameId() {
+async function startWithSameId(...more) {
   const flags = await memberFlags();
-  await start([...flags, "--in-memory"]);
+  await start([...flags, ...more]);
   return flags.find((each) => each.startsWith("--listen-client-urls")).split("=")[1];
 }
 
@@ -30,4 +30,19 @@ test("doctor tells two stores with one member ID from two endpoints of one membe
   expect(await clusterFindings(one, other)).toMatchObject([
     { severity: "fault", what: expect.stringContaining(`at ${one} and ${other}`) },
   ]);
+});
+
+test("doctor notes the force flag of a member with a peer", async () => {
+  const endpoint = await startWithSameId("--force-new-cluster");
+  const body = JSON.stringify({ peerURLs: ["http://127.0.0.1:1"], isLearner: true });
+  expect((await fetch(`${endpoint}/v3/cluster/member/add`, { method: "POST", body })).ok).toBe(
+    true,
+  );
+  const { reports } = await (await fetch(`${endpoint}/debug/vars?reports=own`)).json();
+  expect(Object.values(reports)).toMatchObject([
+    { hasForceFlag: true, pendingTests: expect.any(Array) },
+  ]);
+  const cmd = [...cairnCommand("ctl"), "doctor", `--endpoints=${endpoint}`, ...CTL_TIMEOUTS];
+  const { stdout } = await runProgram({ cmd, limitMs: WAIT_MS });
+  expect(stdout).toMatch(/^NOTE +m was started with --force-new-cluster/m);
 });

@@ -87,6 +87,10 @@ describe("the first member without its data", () => {
       markRestored(member);
       expect(await start(peers)).toBe(true);
       expect([member.node.isLeader(), member.node.term()]).toEqual([true, 2]);
+      const begin = spyOn(member.parts.snapshotReceiver, "begin");
+      const message = { from: peers[0].instance.member.memberId };
+      member.options.transport.events.beginSnapshot({ message });
+      expect(begin).not.toHaveBeenCalled();
     }),
   );
 });
@@ -97,7 +101,7 @@ describe("--force-new-cluster", () => {
 
   test("is refused once it is forgotten, until one start without it", () =>
     withCluster({ flags: FORCED }, async ({ cluster, first, peers, start }) => {
-      // The database lacks the latest member, and the peers need an election.
+      // The peers need an election first.
       first.instance.kill();
       expect(await start()).toMatch(REFUSAL);
       await cluster.stop(peers);
@@ -109,6 +113,17 @@ describe("--force-new-cluster", () => {
       first.flags = FORCED;
       expect(await start([first], 1000)).toBe(true);
       expect(memberCount(first)).toBe(1);
+    }));
+
+  test("is refused if only the log has the added members", () =>
+    withCluster({ size: 1, flags: FORCED }, async ({ cluster, site, first, start }) => {
+      await cluster.flush();
+      first.instance.member.state.storage.database.freeze();
+      await cluster.add(true);
+      const healthy = { name: "m1", member: { node: { leader: () => 1n } } };
+      site.serving = () => [healthy];
+      first.instance.kill();
+      expect(await start()).toMatch(REFUSAL);
     }));
 
   test.each([
@@ -128,6 +143,11 @@ test.each([0, 1])("the leader of two is removed through member %d by its success
     const request = { ID: first.instance.member.memberId };
     const remove = (api, call) => api.cluster.memberRemove(request, call);
     const proposed = spyOn(other.instance.member.node.raft, "proposeMembershipChange");
+    // The removed member never learns from Raft that its removal is committed.
+    const { loop } = first.instance.member.parts;
+    const receive = loop.receive.bind(loop);
+    loop.receive = (messages) =>
+      other.instance.member.state.membership.count() === 1 || receive(messages);
     const { members } = await cluster.call(remove, cluster.machines[at].instance);
     expect(members.map(({ name }) => name)).toEqual([other.name]);
     expect(proposed).toHaveBeenCalled();

@@ -119,6 +119,7 @@ async function readMember(
     ...own,
     version: versionOf(status.version, await memberPage(session, endpoint, "/version")),
     awaitsRestore: own.awaitsRestore ?? (own.keys === 0 && (await awaitsRestore(session))),
+    hasForceFlag: own.hasForceFlag ?? variables.settings?.["force-new-cluster"] === true,
     isCutOff: probe.isCutOff ?? own.isCutOff,
     isUpToDate: probe.isUpToDate ?? own.isUpToDate,
     failsWrites: own.failsWrites || probe.failsWrites,

@@ -14,3 +14,13 @@ test.each([
     expect(look({ spaces, inUseBytes })).toHaveLength(count);
   },
 );
+
+test.each([
+  [{ wasForced: true }, []],
+  [{ isSplit: true }, [expect.stringContaining("/data/member/split-from-cluster")]],
+  [{ isForceRefused: true }, ["Start it without that flag."]],
+])("a stopped member with the markers %j", (markers, remedies) => {
+  const { look } = DIRECTORY_CHECKS.find(({ name }) => name === "files");
+  const findings = look({ problem: null, markers, paths: { dataDirectory: "/data" } });
+  expect(findings.map(({ remedy }) => remedy)).toEqual(remedies);
+});

@@ -7,7 +7,7 @@ import { rebuildAdvice } from "../../../base/recovery-advice.ts";
 import { shellWord } from "../../../base/shell-word.ts";
 import { type Check, type Finding, FREE_INODES_MIN } from "../../../inspect/doctor/index.ts";
 import { type DiskSpace, UNKNOWN_SPACE } from "../../../io/index.ts";
-import type { MissingWrites } from "../../../storage/index.ts";
+import { type MissingWrites, markerPath, readMarkers } from "../../../storage/index.ts";
 import { hasPlan, inspect, RepairProblem } from "../../../storage/offline/index.ts";
 import { byteSizeText } from "../../output/index.ts";
 import { type ToolContext, takeStoppedMember } from "../../util/stopped-member.ts";
@@ -20,6 +20,7 @@ export interface DirectoryFacts {
   /** 0 if the database cannot be read. */
   readonly inUseBytes: number;
   readonly hasUnfinishedRepair: boolean;
+  readonly markers: ReturnType<typeof readMarkers>;
   /** Reason why the files are not readable as those of a member, or null. */
   readonly problem: string | null;
   /** Advice on how to solve the problem, or null. */
@@ -47,6 +48,7 @@ export function directoryFacts(
       (each) => disk.space?.read(each) ?? UNKNOWN_SPACE,
     ),
     hasUnfinishedRepair: hasPlan(disk, dataDirectory),
+    markers: readMarkers(dataDirectory, disk),
     brokenFiles: names.filter((name) => name.endsWith(".broken")),
   };
   try {
@@ -66,9 +68,9 @@ export const DIRECTORY_CHECKS: readonly Check<DirectoryFacts>[] = [
   {
     name: "files",
     question: "Can a member start from these files?",
-    look: ({ problem, remedy }) =>
+    look: ({ problem, remedy, markers, paths }) =>
       problem === null
-        ? []
+        ? refusalFindings(markers, paths)
         : [
             {
               severity: "fault",
@@ -165,6 +167,20 @@ export const DIRECTORY_CHECKS: readonly Check<DirectoryFacts>[] = [
           ],
   },
 ];
+
+function refusalFindings(markers: DirectoryFacts["markers"], paths: MemberPaths): Finding[] {
+  if (markers.isSplit) {
+    const what =
+      "The member refuses to start, because it has never had peers, but a larger cluster lists it.";
+    const remedy =
+      "To rejoin, run against that cluster: cairn ctl member replace ID --peer-urls=URL. To keep this " +
+      `data instead, stop that cluster permanently, and delete ${markerPath(paths.dataDirectory, "isSplit")}`;
+    return [{ severity: "fault", what, remedy }];
+  }
+  if (!markers.isForceRefused) return [];
+  const what = "The member's latest start was refused, because --force-new-cluster was still set.";
+  return [{ severity: "fault", what, remedy: "Start it without that flag." }];
+}
 
 function staleFindings(missing: MissingWrites | null | undefined): Finding[] {
   if (missing?.kind !== "stale") return [];
