@@ -1,6 +1,8 @@
 import { expect, test } from "bun:test";
 import { utf8, utf8Text } from "../../base/bytes.ts";
+import { MemberWorld } from "../testing/member-world.ts";
 import { addsData } from "./added-data.ts";
+import { errorOf } from "./testing/writes.ts";
 
 const SIZES = { page: 104, counter: 8 };
 const store = { bytesOf: (key) => SIZES[utf8Text(key)] ?? 0 };
@@ -21,4 +23,27 @@ test.each([
   ["a new key in a nested branch", true, txn([same], [{ request_txn: txn([added]) }])],
 ])("whether %s adds data: %p", (_name, expected, request) => {
   expect(addsData({ store }, request)).toBe(expected);
+});
+
+test("a full store of open accepts an overwrite, which waits only while an upload pins its pages", () => {
+  const group = () => ({ limitBytes: 128 << 20, freeBytes: 10 << 20 });
+  const world = new MemberWorld({
+    compactsWhenFull: true,
+    isInMemory: true,
+    sharesMemory: true,
+    memoryLimitBytes: 128 << 20,
+    memory: { residentBytes: () => 40 << 20, group, collect() {} },
+  }).start();
+  const { store, storage } = world.member.state;
+  expect(errorOf(world, world.put("old"))).toBeNull();
+  store.indexBytes = () => 10 << 20;
+  let pinnedBytes = 2 << 20;
+  storage.database.pinnedBytes = () => pinnedBytes;
+  world.run(1000);
+  const [growing, overwrite] = [world.put("new"), world.put("old")];
+  world.run(500);
+  expect(overwrite.answered).toBe(false);
+  pinnedBytes = 0;
+  expect([errorOf(world, overwrite), growing.answered]).toEqual([null, false]);
+  expect(errorOf(world, growing).message).toContain("shares with its program");
 });

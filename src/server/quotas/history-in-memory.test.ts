@@ -420,6 +420,15 @@ test("a small store of open is overwritten without end beside a large program, b
   for (let i = 0; i < 80; i++) expect(put("key")).toBeNull();
   expect(errorOf(world, growing).message).toContain("shares with its program");
   expect(database.inUseBytes()).toBeLessThan(fullBytes + 3 * MIB);
+  const durationOfPut = () => {
+    const { clock } = world.member.options;
+    const startMs = clock.monotonicMs();
+    expect(put("key")).toBeNull();
+    return clock.monotonicMs() - startMs;
+  };
+  expect(durationOfPut()).toBeLessThan(1000);
+  database.pinnedBytes = () => 2 * MIB;
+  expect(durationOfPut()).toBeGreaterThan(3000);
 });
 
 test("the writes to a store of open pause while their garbage fills the control group", () => {

@@ -4,7 +4,7 @@ import type { MemoryGuard } from "../memory/memory-guard.ts";
 import type { SpaceAccount } from "./space-account.ts";
 
 export interface HistoryInMemoryParts {
-  readonly account: Pick<SpaceAccount, "historyMemoryBytes">;
+  readonly account: Pick<SpaceAccount, "historyMemoryBytes" | "use">;
   readonly memory: MemoryGuard;
   readonly clock: Clock;
 }
@@ -73,6 +73,12 @@ export class HistoryInMemory {
     if (!memory.growth.isOutrun) return false;
     memory.noteWaiting();
     return true;
+  }
+
+  /** Returns whether writes should wait for the upload of a base, during which no compaction can free a page. */
+  awaitsTransfer(): boolean {
+    const { isExceeded, allowanceBytes } = this.#parts.memory.growth;
+    return isExceeded && this.#parts.account.use().pinnedBytes >= allowanceBytes / 2;
   }
 
   /** Other processes may fill the control group whatever this one does, so a short history never gives way to them. */

@@ -88,6 +88,8 @@ function start(given = {}, writes = []) {
     inMemory: gettersOf(facts, {
       isExceeded: () => facts.exceeds === "memory",
       awaitsCollection: () => false,
+      awaitsTransfer: () => false,
+      isFullOfData: () => false,
       shouldDelay: () => facts.isGroupShort === true,
       noteRunning: mock(),
       noteFinished: mock(),
