@@ -1,7 +1,8 @@
 /** One member of production or of a restored copy. A restart within the process is a new instance. */
 import { type Archiver, TakenOver } from "../../../src/archive/index.ts";
+import type { Embedding } from "../../../src/base/embedding.ts";
 import { newBunDigest } from "../../../src/io/bun/index.ts";
-import type { Disk } from "../../../src/io/index.ts";
+import { type Disk, pause } from "../../../src/io/index.ts";
 import { UnarchivedWrites } from "../../../src/member/running-member.ts";
 import type { Member } from "../../../src/server/index.ts";
 import {
@@ -22,6 +23,7 @@ export interface Deployment {
   readonly isSynced: boolean;
   /** Whether they start with --archive-sync-reads. */
   readonly confirmsReads?: boolean;
+  readonly embedding?: Embedding;
   readonly intervalMs: number;
   readonly retentionMs: number;
   readonly objectsPerMerge: number;
@@ -136,6 +138,8 @@ export class Instance extends SupervisedMember {
     const initialCluster = initialClusterOf(deployment.memberNames);
     const founded = () =>
       foundCluster(parseInitialCluster(initialCluster), deployment.clusterToken, newBunDigest);
+    const { embedding } = deployment;
+    const awaitsCall = embedding === "opened" && isInMemory;
     return {
       flags: {
         name: memberName,
@@ -150,6 +154,7 @@ export class Instance extends SupervisedMember {
         // The flag allows a stop to count as scaling to zero. Its time never passes.
         "idle-exit": 10_000 * DAY_MS,
       },
+      host: { embedding, firstCall: awaitsCall ? () => pause(this.process, 50) : undefined },
       network: network ?? new SimNetwork(this.stage.world),
       bucket,
       objectsPerMerge: deployment.objectsPerMerge,

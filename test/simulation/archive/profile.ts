@@ -52,7 +52,7 @@ export function profileOf(random: SeededRandom, focus?: Mode): Profile {
     mode === "cluster" ||
     isArchivedLater ||
     actions.some((action) => ["empty", "clone", "old disk"].includes(action));
-  return {
+  const profile: Profile = {
     mode,
     production: {
       memberNames: mode === "cluster" ? ["m1", "m2", "m3"] : ["m1"],
@@ -69,4 +69,9 @@ export function profileOf(random: SeededRandom, focus?: Mode): Profile {
     latencyMs: random.pick([5, 20, 50]),
     thinkMs: random.pick([400, 800, 2000]),
   };
+  // Only a member at a fixed address can have peers, and only a directory can be shared.
+  const opened = profile.isInMemory ? "opened" : "shared";
+  const kinds = mode === "cluster" ? ["started"] : ["started", "private", "opened", opened];
+  const embedding = random.chance(profile.isInMemory ? 0.6 : 0.25) ? random.pick(kinds) : undefined;
+  return { ...profile, production: { ...profile.production, embedding } };
 }

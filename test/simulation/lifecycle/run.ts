@@ -17,6 +17,8 @@ export function runLifecycleSeed(options: StageRunOptions, script?: readonly Rou
       hasArchive: !kind.startsWith("volumes"),
       mayLoseQuorum: kind.endsWith("recovery"),
       scrubIntervalMs: 5000,
+      // The other kinds of embedded members have no peers, so the simulation of the archive draws them.
+      embedding: script === undefined && random.chance(0.2) ? "started" : undefined,
     };
     stage.world.note(`profile ${JSON.stringify(profile)}`);
     if (script === undefined) stage.randomize();

@@ -54,6 +54,7 @@ export class Instance extends SupervisedMember {
         ...profile.flags,
         ...machine.flags,
       },
+      host: { embedding: profile.embedding },
       options: { scrubIntervalMs: profile.scrubIntervalMs, ...profile.overrides },
       network,
       bucket,

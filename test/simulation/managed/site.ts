@@ -25,6 +25,7 @@ export interface Profile {
   readonly hasArchive: boolean;
   /** Absent if the members do not scrub their databases. */
   readonly scrubIntervalMs?: number;
+  readonly embedding?: "started";
   readonly archiveIntervalMs?: number;
   /** Replaces flags of all members. */
   readonly flags?: Partial<Config>;
