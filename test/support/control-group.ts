@@ -76,3 +76,13 @@ export class ControlGroup {
     return readFileSync(join(this.#path, name), "utf8");
   }
 }
+
+/** Returns whether this process may create control groups with a memory limit. */
+export function hasControlGroups(): boolean {
+  try {
+    new ControlGroup(2 ** 30).remove();
+    return true;
+  } catch {
+    return false;
+  }
+}

@@ -1,11 +1,13 @@
 // `open` only checks a bucket, and the first call takes its store over.
 import { afterAll, beforeAll, beforeEach, expect, spyOn, test } from "bun:test";
-import { readFileSync } from "node:fs";
+import { readFileSync, rmSync } from "node:fs";
+import { startMember } from "../../../src/client/embed/index.ts";
 import { open } from "../../../src/client/embed/main.ts";
 import { long, needs } from "../../support/marks.ts";
+import { repositoryDirectory } from "../../support/reference.ts";
 import { PROC } from "../../support/requirements.ts";
 import { until } from "../../support/until.ts";
-import { processesWith } from "../../support/user-project.ts";
+import { createProject, processesWith, startProgram } from "../../support/user-project.ts";
 import { GcsStandIn } from "../archive/gcs-stand-in.ts";
 import { BUCKET } from "../archive/s3-server.ts";
 
@@ -59,6 +61,12 @@ function holdTakeover() {
 }
 
 long.describe("open on a bucket", () => {
+  let project;
+  beforeAll(async () => {
+    project = await createProject();
+  });
+  afterAll(() => rmSync(project, { recursive: true }));
+
   test("changes nothing without a valid call, whatever its options", async () => {
     await createStore();
     const stored = () => [...bucket.objects].filter(([name]) => !name.includes("/clock/"));
@@ -152,6 +160,36 @@ long.describe("open on a bucket", () => {
     expect((await failureOf(kv.get("a"))).message).toMatch(/SIGKILL.*out of memory/);
     intercept = () => {};
     expect(await kv.increment("a")).toBe(1);
+  });
+
+  test("lets a program exit whose only call has timed out during the takeover", async () => {
+    await createStore();
+    holdTakeover();
+    const body = 'await kv.get("a", { timeout: 100 }).catch(({ code }) => console.log(code));';
+    const program = startProgram(project, location, body);
+    expect([await program.exited, program.lines, program.errors]).toEqual([0, ["TIMEOUT"], ""]);
+  });
+
+  test("moves a store to a bucket and to a cluster with the steps of the guide", async () => {
+    const guide = readFileSync(`${repositoryDirectory}/docs/guides/embedding.md`, "utf8");
+    const [, code, commands] = /## Move a store.*?```ts\n(.*?)```.*?```sh\n(.*?)```/s.exec(guide);
+    const run = async (...command) =>
+      expect(await Bun.spawn(command, { cwd: project, env: process.env }).exited).toBe(0);
+    const valuesOf = async (kv) => (await Array.fromAsync(kv.list(""))).map(({ value }) => value);
+    const directory = await open(`${project}/store`);
+    await directory.put("a", "1", { ttl: "1h" });
+    await directory.close();
+    await run(process.execPath, "-e", code.replace(/s3:[^"]+/, location));
+    const moved = await open(location);
+    await moved.put("b", "2");
+    expect(await valuesOf(moved)).toEqual(["1", "2"]);
+    await moved.close();
+    await using cluster = await startMember({ dataDir: `${project}/cluster` });
+    const steps = commands.replaceAll(".bin", "cairn-kv/lib").replace(/https:\S+/, cluster.url);
+    await run("sh", "-ec", steps);
+    expect(await valuesOf(cluster.connect())).toEqual(["1"]);
+    await run("sh", "-ec", steps.replace("./store", location));
+    expect(await valuesOf(cluster.connect())).toEqual(["1", "2"]);
   });
 
   test("replaces a member that was killed just before the first call", async () => {

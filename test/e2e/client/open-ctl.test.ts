@@ -138,6 +138,7 @@ long.describe("cairn ctl and an embedded store", () => {
       "compaction 3",
       "lease grant 9",
       "lock a",
+      "check datascale",
       "role add a",
       "move a b --yes",
       "restore --snapshot archived.db --yes",

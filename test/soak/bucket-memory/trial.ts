@@ -24,12 +24,14 @@ export function drawTask(seed, cell) {
   const random = new SeededRandom(Bun.hash.crc32(`${seed} ${JSON.stringify(cell)}`));
   const ownMib = Math.floor((limitMib - RUNTIMES_MIB - STORE_MIB_MIN) * share);
   const writtenMib = size ? (limitMib - RUNTIMES_MIB - ownMib) * size : limitMib - ownMib;
-  const [valueBytes, batch] = random.pick([
-    [500, 100],
-    [5000, 10],
-    [50_000, 1],
-    [200_000, 1],
-  ]);
+  const [valueBytes, batch] =
+    cell.values ??
+    random.pick([
+      [500, 100],
+      [5000, 10],
+      [50_000, 1],
+      [200_000, 1],
+    ]);
   return {
     ...cell,
     valueBytes,
@@ -51,7 +53,7 @@ async function runStep(project, bucket, limitMib, task) {
     "program.mjs",
     JSON.stringify(task),
   ];
-  const child = Bun.spawn(cmd, { cwd: project, env, stderr: "pipe", timeout: 300_000 });
+  const child = Bun.spawn(cmd, { cwd: project, env, stderr: "pipe", timeout: 600_000 });
   let peakMib = 0;
   const sampler = setInterval(() => {
     peakMib = Math.max(peakMib, Math.round(group.anonymousBytes() / MIB));

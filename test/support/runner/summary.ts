@@ -8,7 +8,7 @@ const FIRST_RELEASE = "d3016ac";
 /** Returns whether a complete run may lack a requirement, because no installation provides it. */
 function isOptional(requirement: string): boolean {
   if (requirement.startsWith("commit ")) return !hasCommit(FIRST_RELEASE);
-  return requirement === "CAIRN_REFUSALS_OF_ETCD" || requirement === "ext4 or XFS";
+  return ["CAIRN_REFUSALS_OF_ETCD", "ext4 or XFS", "control groups"].includes(requirement);
 }
 
 /** Counts the results. A skipped test counts as failed if it has no mark, or if a complete run should have run it. */
