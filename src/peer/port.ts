@@ -97,6 +97,8 @@ export interface PeerEvents {
    * made now before any message on that connection.
    */
   connected?(member: bigint): void;
+  /** A member of this cluster was turned away, because it expects another member at this address. */
+  misdirected?(caller: PeerAddress): void;
   /** Called before a snapshot is received. Returns null to refuse the transfer. */
   beginSnapshot(transfer: SnapshotTransfer): SnapshotSink | null;
   /** Called for a question of another member. The server must call `respond` exactly once. */

@@ -64,7 +64,10 @@ function contentOf(side: readonly MemberFacts[]): string {
   const [latest] = side
     .flatMap(({ report }) => report ?? [])
     .sort((a, b) => (b.revision ?? 0) - (a.revision ?? 0));
-  if (latest === undefined) return `${subject} did not respond; add its client URL to --endpoints.`;
+  if (latest === undefined) {
+    const ifExited = "If its log says that it has lost its data, follow the steps there instead.";
+    return `${subject} did not respond; add its client URL to --endpoints. ${ifExited}`;
+  }
   if (latest.keys === undefined) return `${subject} did not report its keys.`;
   const hasLeader = side.some(({ id }) => id === latest.leader);
   const keys = latest.keys === 1 ? "1 key" : `${latest.keys} keys`;

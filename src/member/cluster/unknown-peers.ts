@@ -5,6 +5,7 @@
 import { EtcdError, GrpcCode } from "../../api/index.ts";
 import { hexId } from "../../base/hex-id.ts";
 import { attempt } from "../../io/index.ts";
+import type { PeerAddress } from "../../peer/index.ts";
 import type { Member } from "../../server/index.ts";
 import {
   markerPath,
@@ -17,6 +18,7 @@ import type { Environment } from "../platform.ts";
 
 /** A leader without a quorum steps down within two election timeouts, so one that lasts this many has a quorum. */
 const CONFIRMING_ELECTIONS = 3;
+const ASKED_PEERS_MAX = 8;
 const CAUSE = "this member runs alone, but a larger cluster with its cluster ID lists it";
 
 /** A larger cluster has the data that this member should have. */
@@ -27,8 +29,9 @@ export class SplitFromCluster extends StartProblem {
     super(
       `${CAUSE}, so it has lost its data or runs on an old copy. Nothing was deleted. To rejoin, run ` +
         `cairn ctl member replace ${hexId(memberId)} --peer-urls=${initialPeerUrls.join()} against the other ` +
-        `members, move ${dataDirectory} aside, and start this member with the settings that the ` +
-        "command prints. To keep this data instead, stop the other members permanently, and delete " +
+        "members, unless you already have. Give this member the settings that the command " +
+        `prints, and only then move ${dataDirectory} aside. ` +
+        "To keep this data instead, stop the other members permanently, and delete " +
         markerPath(dataDirectory, "isSplit"),
     );
   }
@@ -44,10 +47,11 @@ export function watchUnknownPeers(
   fail: (error: Error) => void,
 ): void {
   const { options, state } = member;
-  const { clock, disk, logger, transport } = options;
+  const { clock, disk, logger } = options;
   if (readMarkers(options.dataDirectory, disk).isSplit) throw new SplitFromCluster(member);
   let isRestoredOffline: boolean | undefined;
   let leader = { term: 0, sinceMs: 0 };
+  const asked = new Set<bigint>();
   const stop = (): void => {
     if (!member.takesPart) return;
     member.disconnect();
@@ -55,25 +59,29 @@ export function watchUnknownPeers(
     attempt(() => setMarker(options.dataDirectory, "isSplit", disk));
     fail(new SplitFromCluster(member));
   };
-  const urlsOf = (peer: bigint): readonly string[] =>
-    transport.learnedPeers?.().find(({ id }) => id === peer)?.peerUrls ?? [];
+  const ask = async ({ id, peerUrls }: PeerAddress): Promise<void> => {
+    if (asked.has(id) || asked.size >= ASKED_PEERS_MAX) return;
+    asked.add(id);
+    const urls = peerUrls.filter((url) => !options.initialPeerUrls.includes(url));
+    await Promise.all(urls.map(async (url) => (await hasQuorum(url)) && stop()));
+    clock.setTimer(options.electionTimeoutMs, () => asked.delete(id));
+  };
 
   member.onUnknownPeer = (peer, leadingTerm) => {
     if (isRestoredOffline === undefined) {
       isRestoredOffline = wasRestored(disk, options.walDirectory);
       logger.warn(`${CAUSE}; run \`cairn ctl doctor\``, {
-        "remote-peer-id": hexId(peer),
-        "remote-peer-urls": urlsOf(peer),
+        "remote-peer-id": hexId(peer.id),
+        "remote-peer-urls": peer.peerUrls,
       });
     }
-    if (leadingTerm === 0 || isRestoredOffline || state.membership.restores.last) return;
+    if (isRestoredOffline || state.membership.restores.last) return;
+    // A peer dials only the addresses that it lists, and its list is the leader's if it passes a health check.
+    ask(peer).catch(fail);
+    // This member may be unable to dial, so it also watches for how long the leader lasts.
     const nowMs = clock.monotonicMs();
-    if (leadingTerm > leader.term) {
-      leader = { term: leadingTerm, sinceMs: nowMs };
-      // Asking the leader is faster than waiting, but this member may be unable to dial it.
-      for (const url of urlsOf(peer)) hasQuorum(url).then((has) => has && stop(), fail);
-    }
-    const isConfirmed = nowMs - leader.sinceMs > CONFIRMING_ELECTIONS * options.electionTimeoutMs;
-    if (leadingTerm === leader.term && isConfirmed) stop();
+    if (leadingTerm > leader.term) leader = { term: leadingTerm, sinceMs: nowMs };
+    const hasLasted = nowMs - leader.sinceMs > CONFIRMING_ELECTIONS * options.electionTimeoutMs;
+    if (leadingTerm > 0 && leadingTerm === leader.term && hasLasted) stop();
   };
 }

@@ -128,9 +128,11 @@ export function ownAnswer(
         config["force-new-cluster"] && transport instanceof SocketPeerTransport
           ? transport.dismissedAtStart()
           : [],
-      unknownPeerUrls: member.state.membership.hasOnlyHad(member.memberId)
-        ? transport.learnedPeers?.().flatMap(({ peerUrls }) => peerUrls)
-        : [],
+      unknownPeerUrls:
+        transport instanceof SocketPeerTransport &&
+        member.state.membership.hasOnlyHad(member.memberId)
+          ? transport.unknownPeerUrls()
+          : [],
       hasForceFlag,
       pendingTests: [...pending],
       peerProblems: peerProblemsOf({ member, config, transport }),

@@ -37,8 +37,9 @@ export async function refuseForgottenForce(
   }
   throw new StartProblem(
     "--force-new-cluster is still set from the previous start, and would remove the members that " +
-      "were added since, which were found to have a leader. No data was changed. Remove the flag or " +
-      "ETCD_FORCE_NEW_CLUSTER, and start again. The flag works again after one start without it",
+      "were added since, although they had a leader. No data was changed. Remove the flag or " +
+      "ETCD_FORCE_NEW_CLUSTER, and start again. Until the member has started without it, " +
+      "the flag stays refused",
   );
 }
 

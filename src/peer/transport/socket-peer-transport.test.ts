@@ -295,10 +295,13 @@ describe("who is let in", () => {
 
   test("another member at the address, and an older version", async () => {
     const [a, b] = [await start({ id: 1n }), await start({ id: 2n, serverVersion: "3.6.4" })];
+    const callers = [];
+    b.transport.events.misdirected = (caller) => callers.push(caller);
     a.transport.setPeers([{ id: 3n, peerUrls: [b.url] }]);
     await until(() =>
       a.log.lines.some(({ fields }) => `${fields.error}`.includes("member ID mismatch")),
     );
+    expect([callers[0], b.transport.unknownPeerUrls()]).toEqual([a.address, [a.url]]);
     b.transport.setPeers([a.address]);
     await until(() =>
       b.log.lines.some(({ fields }) => `${fields.error}`.includes("(3.6.4 is too old)")),

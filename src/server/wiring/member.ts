@@ -33,10 +33,10 @@ export class Member {
   readonly options: MemberOptions;
   readonly parts: MemberParts;
   /**
-   * Called for the messages that a member without an archive drops because it has never had peers. `leadingTerm` is 0
-   * unless they come from a leader.
+   * Called when a peer contacts a member that has no archive and has never had peers. `leadingTerm` is 0 unless the
+   * peer has sent a leader's message.
    */
-  onUnknownPeer: (peer: bigint, leadingTerm: number) => void = () => {};
+  onUnknownPeer: (peer: PeerAddress, leadingTerm: number) => void = () => {};
   /**
    * False while this member still compares its data with that of other members. Until then it drops
    * raft's messages.
@@ -134,6 +134,9 @@ export class Member {
           if (this.#takesPart) parts.loop.memberConnected(member);
           parts.held.review();
         },
+        misdirected: (caller) => {
+          if (this.#isForeign(caller.id)) this.#reportUnknownPeer(caller, 0);
+        },
         beginSnapshot: (transfer) =>
           this.#takesPart &&
           !parts.divergence.hasDiverged(transfer.message.from) &&
@@ -192,17 +195,23 @@ export class Member {
   }
 
   #onForeignMessages(messages: readonly Message[]): void {
-    const { node } = this;
+    const { from: id } = messages[0]!;
     const { splitGuard } = this.parts.fence;
     const fromLeader = messages.find(({ kind }) => kind === "append" || kind === "heartbeat");
     if (splitGuard === null) {
-      // Until the whole log is applied, one of its entries may still add the sender.
-      if (node.isLeader() && node.appliedIndex() >= node.raft.termStartIndex)
-        this.onUnknownPeer(messages[0]!.from, fromLeader?.term ?? 0);
+      const peer = this.options.transport.learnedPeers?.().find((each) => each.id === id);
+      this.#reportUnknownPeer(peer ?? { id, peerUrls: [] }, fromLeader?.term ?? 0);
     } else if (fromLeader !== undefined) {
       this.disconnect();
       splitGuard.onForeignLeader(fromLeader.from);
     }
+  }
+
+  #reportUnknownPeer(peer: PeerAddress, leadingTerm: number): void {
+    const { node, fence } = this.parts;
+    // Until the whole log is applied, one of its entries may still add the peer.
+    const isApplied = node.isLeader() && node.appliedIndex() >= node.raft.termStartIndex;
+    if (isApplied && fence.splitGuard === null) this.onUnknownPeer(peer, leadingTerm);
   }
 
   /** Ends all communication with other members. The member can only be stopped afterwards. */

@@ -6,6 +6,7 @@ import { expectNoViolation, runOnStage } from "../archive/stage-run.ts";
 import { DATA_DIRECTORY } from "../supervised-member.ts";
 import { Cluster } from "./cluster.ts";
 
+const HEALTHY_PEER = { name: "m1", member: { node: { leader: () => 1n } } };
 const FORCED = { "force-new-cluster": true };
 
 /** Members that fail stay down, and their errors are collected. */
@@ -21,7 +22,7 @@ function withCluster({ size = 3, flags = {} }, scenario) {
     };
     // The histories do differ here.
     site.onOpen = (member) => delete member.parts.divergence.records.add;
-    first.flags = flags;
+    first.flags = { ...flags, "strict-reconfig-check": false };
     await cluster.start();
     await cluster.growTo(size);
     await cluster.write();
@@ -52,6 +53,17 @@ describe("the first member without its data", () => {
       expect(await start()).toMatch(REMEDIES);
       cluster.site.onStart = ({ disk }) => clearMarker(DATA_DIRECTORY, "isSplit", disk);
       expect(await start()).toBe(true);
+    }));
+
+  test("stops if the cluster lists its address under another ID", () =>
+    withCluster({ size: 1 }, async ({ site, first, start }) => {
+      const caller = { id: 5n, peerUrls: ["http://m1.test:2380"] };
+      const { events } = first.instance.member.options.transport;
+      events.misdirected(caller);
+      expect(await start([], 2000)).toBe(true);
+      site.serving = () => [HEALTHY_PEER];
+      events.misdirected(caller);
+      expect(await start([], 100)).toMatch(REMEDIES);
     }));
 
   test("stops even if it cannot ask the leader", () =>
@@ -120,8 +132,7 @@ describe("--force-new-cluster", () => {
       await cluster.flush();
       first.instance.member.state.storage.database.freeze();
       await cluster.add(true);
-      const healthy = { name: "m1", member: { node: { leader: () => 1n } } };
-      site.serving = () => [healthy];
+      site.serving = () => [HEALTHY_PEER];
       first.instance.kill();
       expect(await start()).toMatch(REFUSAL);
     }));
