@@ -38,6 +38,7 @@ export {
   availableMemoryBytes,
   freeMemoryBytes,
   type GroupMemory,
+  hasFreeMemory,
   type ProcessMemory,
 } from "./process-memory.ts";
 export type { Random } from "./random.ts";

@@ -28,6 +28,7 @@ import { WriteTurns } from "./write-turns.ts";
 const POLL_MS = 250;
 /** Time after which a call that has waited for the log has certainly timed out. */
 const WANTED_MS_MAX = 10_000;
+const BACKLOG_BYTES_MAX = 64 << 20;
 const AUDIT_OBJECTS = 32;
 const AUDIT_INTERVAL_MS = 3_600_000;
 
@@ -89,7 +90,8 @@ export class SharedLog {
     this.time = new StoreClock(archive.clock);
     // The download has just ended. Nothing is dated by this estimate, because every call first reads the log.
     this.time.observe(archive.store.latestDateMs!(), currentInstant(archive.clock));
-    this.#follower = new LogFollower(archive, end, creator, sizes.downloadBytes);
+    const backlogBytes = Math.min(BACKLOG_BYTES_MAX, memoryLimitBytes / 16);
+    this.#follower = new LogFollower(archive, end, creator, backlogBytes);
     this.#turns = new WriteTurns(archive);
     this.#audit = new SharedAudit({ ...options, archive: this.#forAudits(), sizes, corruption });
     this.#noteTakeover(end, end.leaseMs);

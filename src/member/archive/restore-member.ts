@@ -20,7 +20,7 @@ import {
 } from "../../archive/index.ts";
 import { REPLACED_MEMBER } from "../../base/member-paths.ts";
 import { DatabaseImage } from "../../database/index.ts";
-import { freeMemoryBytes, ObjectStoreError, restoreMemory } from "../../io/index.ts";
+import { hasFreeMemory, ObjectStoreError, restoreMemory } from "../../io/index.ts";
 import type { Identity } from "../../self-managed/index.ts";
 import type { EarlierState, MemberOptions } from "../../server/index.ts";
 import {
@@ -232,9 +232,7 @@ async function restoreFrom(
 
 /** Programs with more memory may have filled a shared store. Throws StartProblem before the kernel would intervene. */
 function checkMemory({ store }: ArchiveFiles, { memory, memoryLimitBytes }: MemberOptions): void {
-  if (freeMemoryBytes(memory, memoryLimitBytes) >= FREE_MEMORY_BYTES_MIN) return;
-  memory.collect();
-  if (freeMemoryBytes(memory, memoryLimitBytes) >= FREE_MEMORY_BYTES_MIN) return;
+  if (hasFreeMemory(memory, memoryLimitBytes, FREE_MEMORY_BYTES_MIN)) return;
   throw new StartProblem(`${store.url} does not fit into this program's memory; raise its limit`);
 }
 

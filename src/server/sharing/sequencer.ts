@@ -12,7 +12,7 @@ import {
   errTimeout,
   GrpcCode,
 } from "../../api/index.ts";
-import { pause } from "../../io/index.ts";
+import { hasFreeMemory, pause } from "../../io/index.ts";
 import { ENTRY_COMMAND, ENTRY_MEMBERSHIP, type Entry } from "../../raft/index.ts";
 import { MEMBER_ITSELF } from "../../state/auth/index.ts";
 import { CommandKind, encodeCommand, kindOf } from "../../state/machine/index.ts";
@@ -30,6 +30,8 @@ import { WaitingCalls } from "./waiting-calls.ts";
 const LEASES_MAX = 4096;
 /** Memory of a waiting command, apart from its data. */
 const COMMAND_BYTES = 512;
+/** A download needs more than this, so it then either sheds garbage or fails with a clear error. */
+const FREE_BYTES_MIN = 12 << 20;
 const UNSUPPORTED =
   /^(?:AuthEnable|UserAdd|RoleAdd|Member(?:Add|Remove|Update|Promote)|MoveLeader|Downgrade|Restore)$/;
 
@@ -183,7 +185,8 @@ export class Sequencer implements CommandSequencer {
     const added = entries.filter(({ index }) => index > node.lastIndex());
     if (added.some(needsDownload)) return "an exclusive owner has reconfigured the store";
     const bytes = added.reduce((sum, { data }) => sum + data.length, 0);
-    if (parts.memory.refuseStored(bytes) !== null) return "this program is short of memory";
+    if (!hasFreeMemory(options.memory, parts.memory.limitBytes, FREE_BYTES_MIN + 2 * bytes))
+      return "this program is short of memory";
     for (const entry of added) {
       // A compaction that was decided under the previous retention may remove too much.
       if (kindOf(entry.data) === CommandKind.settingSet)
