@@ -1,4 +1,4 @@
-/** The member of a store that `open` does not share with other programs. */
+/** A member of `open` that serves only this program. */
 import { onFreePorts } from "./free-ports.ts";
 import { MemberProcess } from "./member-process.ts";
 import { type MemberSettings, runOptionsOf } from "./member-settings.ts";
@@ -7,12 +7,13 @@ import type { StartRequest, StoreMember } from "./open-store.ts";
 export function startPrivateMember(
   settings: MemberSettings,
   { isRestart, historyMs, isAwaited }: StartRequest,
+  sharesBucket: boolean = false,
 ): Promise<StoreMember> {
   const awaitsCall = settings.archive !== undefined;
   return onFreePorts(1, async ([port]) => {
     const url = `http://127.0.0.1:${port}`;
     const member = new MemberProcess(runOptionsOf(settings, url), {
-      embedding: "opened",
+      embedding: sharesBucket ? "joined" : "opened",
       isRestart,
       historyMs,
       awaitsCall,

@@ -6,6 +6,7 @@ import type { OtherPrograms } from "./other-programs.ts";
 
 const MODE = "auto-compaction-mode";
 const RETENTION = "auto-compaction-retention";
+const UNLIMITED = "unlimited";
 const HOUR_MS = 3_600_000;
 /** The longest duration that a member can parse, about 292 years. */
 const HOURS_MAX = 2_562_047;
@@ -22,11 +23,14 @@ interface Retention {
 
 export class StoreHistory {
   readonly #name: string;
+  /** Whether unknown programs may rely on the stored history. */
+  readonly #isShared: boolean;
   /** Number of this program's open clients for each value of the option. */
   readonly #clientCounts = new Map<string, number>();
   #lastChange: Promise<unknown> = Promise.resolve();
 
-  constructor(name: string) {
+  constructor(name: string, isShared: boolean = false) {
+    this.#isShared = isShared;
     this.#name = name;
   }
 
@@ -68,6 +72,10 @@ export class StoreHistory {
 
   #shouldChange(current: Retention, history: string, others: OtherPrograms | undefined): boolean {
     if (current.isPeriodic && current.ms === msOf(history)) return false;
+    if (this.#isShared && current.text !== UNLIMITED && msOf(history) < current.ms) {
+      this.warnOfIgnored(history, `a shared store keeps its longer history of ${current.text}`);
+      return false;
+    }
     if (!current.isShortened || (others?.wantedMs ?? 0) <= msOf(history)) return true;
     this.warnOfIgnored(
       history,
@@ -93,7 +101,7 @@ async function retentionOf({ etcd }: Kv, history: string): Promise<Retention> {
   const valueMs = isCount ? Number(value) * HOUR_MS : msOf(value);
   const ms = valueMs > 0 && (isPeriodic || !isCount) ? valueMs : Number.POSITIVE_INFINITY;
   const unit = isPeriodic ? "h" : " revisions";
-  const text = valueMs > 0 ? value + (isCount ? unit : "") : "unlimited";
+  const text = valueMs > 0 ? value + (isCount ? unit : "") : UNLIMITED;
   const isShortened = msOf(history) < ms && (await etcd.status({}, CALL)).header!.revision > 1;
   return { text, ms, isPeriodic, isShortened };
 }
