@@ -2,12 +2,9 @@
  * `npm run packages`: what a user gets who has only Node. Installs the packages into an empty folder, and runs a member, the
  * README's programs, the examples and the program of the first version with them.
  *
- *   packed    from the files of `npm pack`
+ *   packed    from the files of `npm pack`; this is the default
  *   git       from this repository as a git address, as of its last commit
  *   archive   from the archive of `npm run release`
- *   readme    instead runs the README's commands in their order, with npm and with Bun
- *
- * The default is `packed readme`.
  */
 import {
   copyFileSync,
@@ -25,7 +22,7 @@ import { checkTypes, filesOf, pack, readmeArguments, run } from "./commands.ts";
 import { runHonoExample } from "./hono-example.ts";
 import { compilers } from "./matrix-compilers.ts";
 import { tracers } from "./matrix-tracers.ts";
-import { followReadme } from "./readme-commands.ts";
+import { followReadme, prebuiltClone } from "./readme-commands.ts";
 import { runWorkerExample } from "./worker-example.ts";
 
 /** What npm itself starts, and git; nothing else is on the path. */
@@ -106,7 +103,9 @@ async function tryOut(source: string): Promise<void> {
     process.kill(-member.pid, "SIGTERM");
     await member.exited;
   }
+  if (source === "git") await followReadme(join(work, source), root);
   if (source !== "packed") return;
+  await followReadme(work, prebuiltClone(work, join(folder, "node_modules")));
   const rows = { ...tracers(work, () => packages), ...compilers(work, () => packages) };
   for (const name of MATRIX_ROWS) await rows[name]();
 }
@@ -115,9 +114,7 @@ const sources = process.argv.slice(2);
 mkdirSync(bin);
 for (const name of PROGRAMS) symlinkSync(Bun.which(name)!, join(bin, name));
 try {
-  for (const source of sources.length === 0 ? ["packed", "readme"] : sources) {
-    await (source === "readme" ? followReadme(work) : tryOut(source));
-  }
+  for (const source of sources.length === 0 ? ["packed"] : sources) await tryOut(source);
 } finally {
   rmSync(work, { recursive: true, force: true });
 }
