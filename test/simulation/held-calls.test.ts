@@ -64,11 +64,11 @@ eachFault("%s: a write is sent on after a tenth of its time, and has no effect",
   quiet.rest(450);
   expect(calls.filter((call) => call.answered)).toEqual([]);
   quiet.rest(100);
-  for (const call of calls) expect(call.error).toBe(errContextDeadlineExceeded);
+  for (const call of calls) expect(call.error.code).toBe(errContextDeadlineExceeded.code);
   quiet.rest(6000);
   expect(unlimited.answered).toBe(false);
   quiet.rest(1000);
-  expect(unlimited.error).toBe(errContextDeadlineExceeded);
+  expect(unlimited.error.code).toBe(errContextDeadlineExceeded.code);
   recover();
   quiet.rest(2000);
   expect(revision()).toBe(before);

@@ -98,13 +98,17 @@ test("a call that requires a leader is only held for another cause, which its er
   const { send, awaitResponse } = setup({ corruption: { rejection } });
   const call = send("Put", {}, context);
   awaitResponse(call);
-  expect(call.error).toMatchObject({ code: GrpcCode.DeadlineExceeded, message: "the cause" });
+  expect(call.error).toMatchObject({
+    code: GrpcCode.DeadlineExceeded,
+    message: "context deadline exceeded: the cause",
+  });
 });
 
 test("a call that was sent on is never admitted", () => {
-  const { send, awaitResponse, recover, admitted } = setup(CUT_OFF);
+  const { send, awaitResponse, recover, admitted } = setup({ stage: "no-quorum" });
   const call = send("Put");
   expect([awaitResponse(call), call.error.code]).toEqual([500, GrpcCode.DeadlineExceeded]);
+  expect(call.error.message).toEndWith("etcdserver: no leader");
   recover();
   expect(admitted).toEqual([]);
 });

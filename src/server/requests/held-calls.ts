@@ -2,7 +2,8 @@
  * Sends the calls of etcd's Go client to another member while this one cannot serve them. That client repeats any
  * unary call on its next endpoint if it gets DeadlineExceeded before its own deadline. This is safe here, because no
  * service has seen the call. The client gives up after 100 attempts, so each one is first held for a part of its
- * remaining time. If no member can serve, the client therefore still waits until its deadline.
+ * remaining time. If no member can serve, the client therefore still waits until its deadline, or for at least two
+ * minutes.
  */
 import {
   EtcdError,
@@ -185,6 +186,6 @@ function holdMs(leftMs: number, requestTimeoutMs: number): number {
 
 /** The client logs each failed attempt, so an operator still sees the cause. */
 function retryError(cause: EtcdError | null): EtcdError {
-  if (cause === null || cause === errNoLeader) return errContextDeadlineExceeded;
-  return new EtcdError(GrpcCode.DeadlineExceeded, cause.message);
+  if (cause === null) return errContextDeadlineExceeded;
+  return new EtcdError(GrpcCode.DeadlineExceeded, `context deadline exceeded: ${cause.message}`);
 }
