@@ -23,7 +23,7 @@ function findingsOf(...reports) {
 test("a link that works one way is a risk, and its direction is named", () => {
   const links = [{ ...LINK, probeProblem: TIMEOUT, isReversed: true }];
   const what = expect.stringMatching(
-    /^m3 cannot open new connections to m1: .* one way, because m1 opens/,
+    /^m3 cannot open new connections to m1: .* only because m1 can connect/,
   );
   expect(findingsOf({}, { links })).toMatchObject([{ severity: "risk", what }]);
 });

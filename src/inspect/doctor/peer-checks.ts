@@ -40,7 +40,7 @@ const REMEDIES: Readonly<Record<PeerCause, string>> = {
     'and search its log for "rejected connection".',
   certificate:
     "Check the peer certificates and the trusted CAs of both sides: cairn cert show FILE. " +
-    "Members load corrected files without a restart.",
+    "Members load corrected files without a restart, but new flags need one.",
   "handshake-timeout":
     "Connections open, but the large packets of their TLS handshake do not arrive. " +
     "Compare the MTU along the path, and check any proxy between the members.",
@@ -117,7 +117,7 @@ function probeFindingOf(failures: readonly Failure[]): Finding {
   const { to, problem, remedy } = failures[0]!;
   const isOneWay = failures.every(({ isReversed }) => isReversed);
   const effect = isOneWay
-    ? `The link works one way, because ${nameOf(to)} opens all its connections.`
+    ? `The link works only because ${nameOf(to)} can connect in the other direction.`
     : "The existing connections work until one side restarts.";
   const what =
     `${namesOf(failures.map(({ from }) => from))} cannot open new connections to ${nameOf(to)}: ` +
@@ -175,7 +175,8 @@ function remedyOf(problem: PeerProblem, facts: ClusterFacts): string {
   if (moved === undefined) return REMEDIES[causeOf(problem) ?? "unreachable"];
   const update = `cairn ctl member update ${memberId} --peer-urls=${shellWord(moved.advertisedUrls.join())}`;
   return reporting(facts).some(({ report }) => report.leader !== 0n)
-    ? `If the advertised URL is right, keep the member's data, and run: ${update}`
+    ? "If the registered URL is right, restart the member with it. " +
+        `If the advertised URL is right, keep the member's data, and run: ${update}`
     : `Make the registered URL lead to the member until the cluster has a quorum again. Then run: ${update}`;
 }
 

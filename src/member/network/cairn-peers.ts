@@ -18,6 +18,7 @@ import { joinSecrets } from "../self-managed/join-secrets.ts";
 import { readGates } from "../settings/feature-gates.ts";
 import type { Config } from "../settings/flag-table.ts";
 import { localAddressOf } from "../settings/local-address.ts";
+import { isLocal } from "./console-of.ts";
 import { peerFetch } from "./peer-page.ts";
 import { warnIfMoved } from "./peer-problems.ts";
 import type { FindPeers } from "./peer-side.ts";
@@ -56,7 +57,7 @@ export const membersOfCairn: FindPeers = async (config, peerTls, log) => {
   };
 };
 
-function peerTransport(
+export function peerTransport(
   config: Config,
   peerTls: CertificateReload | undefined,
   log: RootLogger,
@@ -90,6 +91,8 @@ function peerTransport(
     joinSecrets: joinSecrets(config),
     // Self-managed members survey their peers instead, because they set their data aside when they are told.
     succeedsRemoved: !config["self-managed"],
+    // A copy on the member's own host passes the peers' check, and operators keep it out by listening on loopback.
+    callsBack: !config["listen-peer-urls"].every(isLocal) || peerUrls.every(isLocal),
     localAddress: setsAddress ? localAddressOf(peerUrls, log) : undefined,
     limits: { dialTimeoutMs: dialTimeoutMs(config), silentChecksMax, frameBytesMax, bulkBytesMax },
   });

@@ -36,11 +36,12 @@ export function peerProblemsOf({
 
 export function peerProblemOf(
   membership: Membership,
-  { member, advertisedUrls }: PeerStatistics,
+  { member, advertisedUrls, callBackRefusal }: PeerStatistics,
   { reason, cause }: NonNullable<PeerStatistics["dialError"]>,
 ): PeerProblem {
   const moved = moveOf(membership, member, advertisedUrls);
-  return { memberId: hexId(member), error: reason.slice(0, ERROR_LENGTH_MAX), cause, moved };
+  const error = callBackRefusal && !moved ? `${reason} (${callBackRefusal})` : reason;
+  return { memberId: hexId(member), error: error.slice(0, ERROR_LENGTH_MAX), cause, moved };
 }
 
 /** The URL is not updated automatically, because a copy of the data directory could then take the member's place. */

@@ -28,7 +28,7 @@ const ACCESS_AGE_MS_MAX = 60_000;
 /** Syncs that are older say nothing about the disk's present state. */
 const RECENT_SYNC_SECONDS = 120;
 
-function linksOf(
+export function linksOf(
   transport: PeerTransport,
   membership: Membership,
   exits: ExitNotices,

@@ -34,6 +34,7 @@ export interface PeerStatistics {
   readonly probeError: DialProblem | null;
   /** Whether the member is only connected because it has called back. `probeError` then says why. */
   readonly isReversed: boolean;
+  readonly callBackRefusal: string | null;
   readonly activeSinceMs: number;
   readonly roundTripMs: number;
   /** The recent median of each lane, and the minimum since the member connected. Each is NaN while it is unknown. */

@@ -298,7 +298,8 @@ const FAULTS = {
   "a follower can open connections, but accepts none": {
     proxied: true,
     inject: (scene) => scene.hold("cannot-be-dialed", scene.follower),
-    cause: /^m\d, m\d cannot open new connections to FOLLOWER: .*refused\. The link works one way/,
+    cause:
+      /^m\d, m\d cannot open new connections to FOLLOWER: .*refused\. The link works only because/,
     remedy: /firewall/,
   },
   "a follower accepts no connections, and cannot call back": {

@@ -1,0 +1,55 @@
+import { expect, test } from "bun:test";
+import { silentLogger } from "../../io/index.ts";
+import { SimNetwork, SimPeer } from "../../peer/testing/sim-peers.ts";
+import { linksOf } from "../overview/own-answer.ts";
+import { makeConfig } from "../settings/config.ts";
+import { noGivenFlags } from "../settings/given-flags.ts";
+import { peerTransport } from "./cairn-peers.ts";
+import { peerProblemOf } from "./peer-problems.ts";
+
+const membership = { member: () => undefined };
+
+/** Returns the transport of a member whose peer refuses dials, and connects from `source`. */
+async function besideClosedPort(source, callsBack = true) {
+  const network = Object.assign(new SimNetwork(), { sourceOf: () => source });
+  const [a, b] = [new SimPeer(network, 1n), new SimPeer(network, 2n)];
+  network.fate = (url) => (url === b.url ? "refused" : "open");
+  b.transport.callsBack = callsBack;
+  a.knows(b.knows(a));
+  await network.pass(3000);
+  return a.transport;
+}
+
+test("a member reports a reversed link with the error of its own dial", async () => {
+  const links = linksOf(await besideClosedPort("member-2"), membership, { reasonOf: () => null });
+  const probeProblem = { error: expect.stringContaining("refused") };
+  expect(links).toMatchObject([{ isConnected: true, isReversed: true, probeProblem }]);
+});
+
+test("a member reports why it does not ask a peer to call back", async () => {
+  const [peer] = (await besideClosedPort("192.0.2.1")).statistics();
+  expect(peerProblemOf(membership, peer, peer.dialError).error).toContain(
+    "refused (it connects from 192.0.2.1",
+  );
+});
+
+test.each([
+  ["127.0.0.1", "192.0.2.2", false],
+  ["localhost", "m2.example", false],
+  ["0.0.0.0", "192.0.2.2", true],
+  ["192.0.2.2", "m2.example", true],
+  ["127.0.0.1", "localhost", true],
+])(
+  "a process that listens on %s and advertises %s calls back: %p",
+  async (own, advertised, expected) => {
+    const { config } = makeConfig(noGivenFlags());
+    const urls = {
+      "listen-peer-urls": [`http://${own}:2380`],
+      "initial-advertise-peer-urls": [`http://${advertised}:2380`],
+    };
+    const { callsBack } = peerTransport({ ...config, ...urls }, undefined, {
+      named: () => silentLogger,
+    });
+    expect((await besideClosedPort("member-2", callsBack)).statistics()[0].isActive).toBe(expected);
+  },
+);
