@@ -99,6 +99,8 @@ test("a lease that expires during an idle stop does not keep the others alive", 
     const timeline = before.timeline();
     const long = await run.fleet.clients.grant(before, 60);
     await run.fleet.clients.grant(before, 3);
+    // Releases before 0.10.0 revoke leases during a stop, and a deadline leaves such an entry too.
+    before.member!.parts.leaseExpiry.suspend = () => {};
     const stopped = run.stop(before, true);
     await run.delay(/^list \S+\/base\//, 0);
     run.bucket.disturb("stalled", 5000, null);

@@ -1,0 +1,56 @@
+/** The situations in which the member m0 is started. */
+
+export const DIMENSIONS = {
+  /** Whether three members founded the cluster, or m0 did so alone, as with kubeadm. */
+  origin: ["founded", "grown"],
+  directory: ["intact", "empty", "old-copy", "restored-alone", "restored-with-peers", "foreign"],
+  /** What --initial-cluster lists. */
+  list: ["itself", "all", "stale"],
+  state: ["new", "existing"],
+  force: ["unforced", "forced"],
+  peers: ["healthy", "gone", "returning"],
+};
+
+/** A "recovered" cluster has grown since the previous start of m0, which had --force-new-cluster. */
+export const CELLS = [
+  "grown empty itself new unforced healthy",
+  "grown empty itself new unforced returning",
+  "grown empty itself new forced healthy",
+  "grown old-copy itself new unforced healthy",
+  "grown restored-alone itself new unforced healthy",
+  "grown restored-alone all new unforced returning",
+  "founded restored-alone all new unforced gone",
+  "founded restored-alone all new unforced healthy",
+  "founded restored-with-peers stale new unforced healthy",
+  "recovered intact itself new forced healthy",
+  "recovered intact itself new forced gone",
+  "recovered intact itself new unforced healthy",
+  "grown intact itself new unforced healthy",
+  "founded intact all new forced gone",
+  "founded intact all existing forced healthy",
+  "founded intact stale existing unforced returning",
+  "founded intact all new unforced gone",
+  "founded empty all new unforced healthy",
+  "founded empty all new unforced returning",
+  "grown empty all existing unforced healthy",
+  "founded empty itself new unforced healthy",
+  "founded empty stale existing forced gone",
+  "grown empty itself new unforced gone",
+  "founded old-copy all new unforced healthy",
+  "founded old-copy itself existing unforced returning",
+  "grown old-copy stale existing forced gone",
+  "grown old-copy all existing unforced returning",
+  "founded old-copy stale new forced returning",
+  "founded restored-alone stale existing unforced gone",
+  "founded restored-alone itself existing forced returning",
+  "grown restored-alone all existing forced healthy",
+  "founded restored-with-peers all new unforced returning",
+  "grown restored-with-peers itself existing unforced healthy",
+  "grown restored-with-peers all existing forced gone",
+  "founded restored-with-peers all new unforced gone",
+  "grown restored-with-peers stale existing unforced returning",
+  "founded foreign all new unforced healthy",
+  "grown foreign itself existing forced gone",
+  "grown foreign stale new unforced returning",
+  "founded foreign stale existing forced healthy",
+];

@@ -1,0 +1,70 @@
+// Repeats a sample of the table in recorded.json, and checks the table's column for this checkout against its controls.
+import { expect, test } from "bun:test";
+import { cairnCommand } from "../../support/cairn-command.ts";
+import { long } from "../../support/marks.ts";
+import { until } from "../../support/until.ts";
+import { CELLS, DIMENSIONS } from "./cells.ts";
+import recorded from "./recorded.json";
+import { Site } from "./site.ts";
+
+const SAMPLE = [
+  "grown empty itself new unforced returning",
+  "grown restored-alone all new unforced returning",
+  "founded restored-with-peers stale new unforced healthy",
+  "recovered intact itself new forced healthy",
+];
+
+/** The documented rules by which m0 may behave differently from the controls. */
+const DIFFERENCES = {
+  "a first member without its data exits":
+    /^grown (empty|old-copy) itself .* (healthy|returning)|^grown old-copy all/,
+  "a member that has lost its log does not vote again": /empty all .* (healthy|returning)/,
+  "a restored member keeps its data beside its former peers": /^grown restored-alone/,
+  "a restored member does not start if a former peer knows it":
+    /restored-alone all new unforced healthy/,
+  "a forgotten --force-new-cluster is refused": /^recovered .* forced healthy/,
+};
+
+const withoutDoctor = (step) => step.replace(/; doctor.*/, "");
+
+test("the cells cover every pair of values", () => {
+  const values = Object.values(DIMENSIONS);
+  const pairs = values.flatMap((ones, at) =>
+    ones.flatMap((one) =>
+      values
+        .slice(at + 1)
+        .flat()
+        .map((other) => [one, other]),
+    ),
+  );
+  const isCovered = (pair) =>
+    CELLS.some((cell) => pair.every((each) => cell.split(" ").includes(each)));
+  expect(pairs.filter((pair) => !isCovered(pair))).toEqual([]);
+});
+
+test("the recorded starts differ from etcd's exactly where a documented rule applies", () => {
+  const differs = (cell) =>
+    !Bun.deepEquals(recorded[cell].cairn.map(withoutDoctor), recorded[cell]["etcd-3.5.30"]);
+  const hasRule = (cell) => Object.values(DIFFERENCES).some((pattern) => pattern.test(cell));
+  expect(CELLS.filter(differs)).toEqual(CELLS.filter(hasRule));
+});
+
+long.test.each(SAMPLE)("m0 starts as recorded: %s", async (cell) => {
+  const site = await Site.create(cairnCommand);
+  const steps = recorded[cell].cairn.map(withoutDoctor);
+  try {
+    await site.run(cell, async (step) => {
+      const expected = steps.shift();
+      let observed = "";
+      await until(async () => {
+        observed = `${step}: ${await site.observe()}`;
+        return observed === expected;
+      }).finally(() => expect(observed).toBe(expected));
+      // The verdict of doctor also depends on the machine's load, so only this finding is checked.
+      if (cell.includes("restored-alone") && step === "peers return")
+        await until(async () => (await site.doctor()).stdout.includes("m0 runs alone"));
+    });
+  } finally {
+    await site.remove();
+  }
+});
