@@ -187,6 +187,10 @@ export class GarbageCollector {
   /** The marks that limit the store count like the member's own, except while nothing happens. */
   #mayEndShortage(bytes: number, marks: MemoryMarks): boolean {
     const hasGrown = bytes - this.leftBytes >= marks.limitBytes * LOOK_GROWTH_PART;
+    // A restored store may leave so little room that garbage passes all marks within one pause.
+    const roomBytes = marks.limitBytes - this.leftBytes;
+    const isUrgent = bytes > marks.firstBytes && bytes - this.leftBytes >= roomBytes / 4;
+    if (hasGrown && isUrgent) return true;
     return (hasGrown || this.awaitedMs > this.#collectedMs) && this.#shouldCollect(bytes, marks);
   }
 

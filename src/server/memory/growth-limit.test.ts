@@ -1,7 +1,9 @@
 import { expect, test } from "bun:test";
 import { RecordingLogger } from "../../io/testing/recording-logger.ts";
 import { SimClock } from "../../io/testing/sim-clock.ts";
+import { GrowthLimit } from "./growth-limit.ts";
 import { MemoryGuard } from "./memory-guard.ts";
+import { marksBesideProgram } from "./memory-marks.ts";
 
 const MIB = 1024 * 1024;
 const CALL = { context: { peerAddress: "program" } };
@@ -88,3 +90,9 @@ test.each([
     expect(guard.refuseWrite(CALL, MIB, false)).toMatchObject({ code: 8 });
   },
 );
+
+test("a response must fit beside the measured memory of the member", () => {
+  const growth = new GrowthLimit();
+  growth.update(50 * MIB, 140 * MIB, 256 * MIB, marksBesideProgram(200 * MIB));
+  expect(growth.responseBytesMax).toBe(10 * MIB);
+});

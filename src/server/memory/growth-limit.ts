@@ -15,7 +15,7 @@ const ALLOWANCE_BYTES_MAX = 8 * 1024 * 1024;
 const LOADED_BYTES = 64 * 1024 * 1024;
 const EMPTY_STORE_BYTES = 2 * 1024 * 1024;
 /** Copies of a response that the member and its program hold together. */
-const RESPONSE_COPIES = 4;
+const RESPONSE_COPIES = 6;
 /** Responses of this size are always allowed, so that a full store can be read in pages. */
 const RESPONSE_BYTES_MIN = 4 * 1024 * 1024;
 
@@ -32,11 +32,12 @@ export class GrowthLimit {
 
   /** `marks` apply to the memory of the member, of which `ownBytes` have survived a collection. */
   update(storeBytes: number, ownBytes: number, groupLimitBytes: number, marks: MemoryMarks): void {
-    const hasRoom = marks.pressureOf(Math.max(ownBytes, storeBytes + LOADED_BYTES)) === 0;
+    const loadedBytes = Math.max(ownBytes, storeBytes + LOADED_BYTES);
+    const hasRoom = marks.pressureOf(loadedBytes) === 0;
     this.allowanceBytes = Math.min(groupLimitBytes * ALLOWANCE_PART, ALLOWANCE_BYTES_MAX);
     this.#baseBytes = hasRoom ? storeBytes : Math.min(this.#baseBytes, storeBytes);
     this.isOutrun = ownBytes > storeBytes + LOADED_BYTES && marks.pressureOf(ownBytes) >= 2;
-    const freeBytes = marks.limitBytes - storeBytes - LOADED_BYTES;
+    const freeBytes = marks.limitBytes - loadedBytes;
     this.responseBytesMax = Math.max(Math.floor(freeBytes / RESPONSE_COPIES), RESPONSE_BYTES_MIN);
     // A store of two allowances is small, unless the member has already passed a mark.
     const baseBytes = Math.max(
