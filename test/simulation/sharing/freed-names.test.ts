@@ -1,6 +1,7 @@
 // The rules of src/archive/shared/README.md, and buckets that lose their objects.
 import { expect, test } from "bun:test";
-import { pruneTimelines, verifyTimeline } from "../../../src/archive/index.ts";
+import { pruneTimelines, rollBack, verifyTimeline } from "../../../src/archive/index.ts";
+import { FaultDisk } from "../../../src/io/testing/fault-disk.ts";
 import { DAY_MS } from "../archive/stage.ts";
 import { scenario } from "./scenario.ts";
 
@@ -44,14 +45,15 @@ test(
   "a name is not freed while a program trusts it",
   scenario(async ({ stage, start, write, read, names }) => {
     const [reader, busy] = [start(), start()];
-    await write(busy, 2);
+    await write(busy, 20);
     await stage.sleep(10_000);
     await read(reader);
     const [seenMs, last] = [stage.nowMs, names("/log/").at(-1)];
-    await write(busy, 66);
+    await write(busy, 54);
     expect(stage.nowMs - seenMs).toBeLessThan(2900);
     await read(reader);
-    expect(names("/log/")).toContain(last);
+    // The first object is a takeover, which is never removed.
+    expect(names("/log/")[1]).toBe(last);
   }),
 );
 
@@ -72,27 +74,21 @@ test(
 
 test(
   "an object in a freed name is not merged",
-  scenario(async ({ stage, bucket, start, write, history, freeNames, freezeAt, names }) => {
-    const [sleeper, merger, busy] = [start(), start(), start()];
-    await write(sleeper, 2);
-    const frozen = freezeAt(sleeper, NEXT_OBJECT, 20_000);
-    void history.write(sleeper);
-    const name = await frozen;
-    await write(merger, 2);
-    let isFrozen = false;
-    // The other objects of the merge are read at once, and this one after it was created again.
-    void freezeAt(merger, new RegExp(`^read ${name}`), 22_000).then(() => (isFrozen = true));
-    while (!isFrozen) await stage.within(500, history.write(merger));
-    const { objects } = bucket.files.store;
-    const originals = names("/log/")
-      .filter((each) => each !== name)
-      .map((each) => [each, objects.get(each)]);
-    await freeNames(busy);
-    await stage.sleep(22_000);
-    for (const [each, bytes] of originals) objects.set(each, bytes);
-    merger.thaw();
-    await stage.sleep(2000);
-    expect(await verifyTimeline(bucket.files, name.split("/")[0], () => {})).toEqual([]);
+  scenario(async ({ bucket, objects, start, write, names }) => {
+    const program = start();
+    await write(program, 6);
+    const [other, first, second] = names("/log/").slice(-3);
+    const merged = `${first.replace("/log/", "/merged/")}-${second.split("/").at(-1)}`;
+    const expected = [...names("/merged/"), merged];
+    // Between the audit's listing and its read, others merge the object, and its name gets another content.
+    bucket.traps.add((_, request) => {
+      if (request !== `read ${first}`) return null;
+      objects.set(merged, Buffer.concat([objects.get(first), objects.get(second)]));
+      objects.set(first, objects.get(other));
+      return { delayMs: 0, outcome: "answered" };
+    });
+    await write(program, 34);
+    expect(names("/merged/")).toEqual(expected);
   }),
 );
 
@@ -144,5 +140,22 @@ test(
     await read(sleeper);
     await write(sleeper);
     expect(stage.counts.get("restarted: take-over")).toBe(1);
+  }),
+);
+
+test(
+  "running programs follow a rollback",
+  scenario(async ({ bucket, start }) => {
+    const [writer, reader] = [start(), start()];
+    for (const key of ["kept", "undone"]) await writer.put(key);
+    await reader.scan();
+    const moment = { kind: "revision", revision: 2 };
+    const options = { disk: new FaultDisk(), path: "/db", moment, timeline: "", onProgress() {} };
+    await rollBack(bucket.files, { id: "command", host: "", isSynced: false }, options);
+    expect((await writer.put("rejected")).error).toContain("the store was restored");
+    expect([...(await reader.scan()).keys.keys()]).toEqual(["kept"]);
+    const setting = { name: "auto-compaction-retention", value: "1h" };
+    expect((await reader.call("settings", "SettingSet", setting)).error).toBeUndefined();
+    expect((await writer.put("later")).header.revision).toBeGreaterThan(3);
   }),
 );

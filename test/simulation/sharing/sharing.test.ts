@@ -1,6 +1,7 @@
 // Programs that share a bucket. For many more seeds: bun test/simulation/sharing/main.ts --seeds 3000
 import { expect, test } from "bun:test";
 import { SHARING_VERSION } from "../../../src/archive/format/log-object.ts";
+import { appendObject, endOfTimeline } from "../../../src/archive/timeline/timeline-end.ts";
 import { OWN_RELEASE } from "../../../src/base/releases.ts";
 import { forEachSeed } from "../../../src/io/testing/test-seed.ts";
 import { CommandKind } from "../../../src/state/machine/index.ts";
@@ -245,5 +246,17 @@ test(
     bytes = 900 << 20;
     await stage.sleep(15_000);
     expect(await errorAt(3)).toContain("compacted");
+  }),
+);
+
+test(
+  "an object of a later version stops sharing programs",
+  scenario(async ({ bucket: { files }, start, write }) => {
+    const program = start();
+    await write(program);
+    const end = await endOfTimeline(files, (await files.timelines())[0]);
+    const sharing = { ...end.sharing, version: SHARING_VERSION + 1 };
+    await appendObject(files, end, { ...end, sharing, instance: "later", entries: [], marks: [] });
+    expect((await program.scan()).error).toContain("upgrade this program");
   }),
 );
