@@ -18,7 +18,7 @@ const SAMPLE = [
 const DIFFERENCES = {
   "a first member without its data exits":
     /^grown (empty|old-copy) itself .* (healthy|returning)|^grown old-copy all/,
-  "a member that has lost its log does not vote again": /empty all .* (healthy|returning)/,
+  "a member that has lost its log does not vote again": /empty all (existing|.* returning)/,
   "a restored member keeps its data beside its former peers": /^grown restored-alone/,
   "a restored member does not start if a former peer knows it":
     /restored-alone all new unforced healthy/,
