@@ -189,7 +189,7 @@ export class GarbageCollector {
     const hasGrown = bytes - this.leftBytes >= marks.limitBytes * LOOK_GROWTH_PART;
     // A restored store may leave so little room that garbage passes all marks within one pause.
     const roomBytes = marks.limitBytes - this.leftBytes;
-    const isUrgent = bytes > marks.firstBytes && bytes - this.leftBytes >= roomBytes / 4;
+    const isUrgent = marks.pressureOf(bytes) >= 2 && bytes - this.leftBytes >= roomBytes / 4;
     if (hasGrown && isUrgent) return true;
     return (hasGrown || this.awaitedMs > this.#collectedMs) && this.#shouldCollect(bytes, marks);
   }

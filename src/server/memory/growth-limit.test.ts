@@ -85,9 +85,13 @@ test.each([
       null,
       null,
     ]);
-    current.program = 256 - 40 - current.store - 2;
+    current.program = 256 - 40 - current.store - 15;
     accepts();
     expect(guard.refuseWrite(CALL, MIB, false)).toMatchObject({ code: 8 });
+    expect(guard.refuseWrite(CALL, 100, false)).toBeNull();
+    current.program += 13;
+    accepts();
+    expect(guard.refuseWrite(CALL, 100, false)).toMatchObject({ code: 8 });
   },
 );
 
@@ -95,4 +99,13 @@ test("a response must fit beside the measured memory of the member", () => {
   const growth = new GrowthLimit();
   growth.update(50 * MIB, 140 * MIB, 256 * MIB, marksBesideProgram(200 * MIB));
   expect(growth.responseBytesMax).toBe(10 * MIB);
+});
+
+test("a store is full for as long as its load nearly fills the group", () => {
+  const growth = new GrowthLimit();
+  const isFullAt = (ownMib) => {
+    growth.update(10 * MIB, ownMib * MIB, 256 * MIB, marksBesideProgram(106 * MIB));
+    return growth.isExceeded;
+  };
+  expect([50, 85, 90, 85].map(isFullAt)).toEqual([false, false, true, false]);
 });

@@ -13,18 +13,28 @@ const ALLOWANCE_BYTES_MAX = 8 * 1024 * 1024;
  * memory alone would let the store grow after every pause, until the load no longer fits.
  */
 const LOADED_BYTES = 64 * 1024 * 1024;
+/** Memory beside its store above which a member is certainly not idle. */
+const IDLE_BYTES_MAX = 56 * 1024 * 1024;
 const EMPTY_STORE_BYTES = 2 * 1024 * 1024;
 /** Copies of a response that the member and its program hold together. */
 const RESPONSE_COPIES = 6;
 /** Responses of this size are always allowed, so that a full store can be read in pages. */
 const RESPONSE_BYTES_MIN = 4 * 1024 * 1024;
+/** Free memory for each byte of the writes that are handled at once during a shortage. */
+const WRITE_COPIES = 64;
+/** Free memory that a full store needs for a stream of overwrites, and for a single small write. */
+const STREAM_ROOM_BYTES = 20 * 1024 * 1024;
+const SMALL_ROOM_BYTES = 6 * 1024 * 1024;
+const SMALL_WRITE_BYTES = 4096;
 
 export class GrowthLimit {
   isExceeded = false;
   /** Whether the garbage of a heavy load is about to fill the group, so that writes should pause. */
   isOutrun = false;
-  /** Whether so little is left that even writes which add no data must be rejected. */
-  isExhausted = false;
+  /** Size above which even a write that adds no data is rejected. */
+  overwriteBytesMax = Number.POSITIVE_INFINITY;
+  /** Size of the pending writes above which further ones wait. */
+  pendingBytesMax = Number.POSITIVE_INFINITY;
   allowanceBytes = 0;
   responseBytesMax = Number.POSITIVE_INFINITY;
   /** Smallest size since the group last had room. It begins at 0, so that restarts cannot add up allowances. */
@@ -45,6 +55,18 @@ export class GrowthLimit {
       marks.pressureOf(ownBytes) === 0 ? this.allowanceBytes : EMPTY_STORE_BYTES,
     );
     this.isExceeded = storeBytes > baseBytes + this.allowanceBytes;
-    this.isExhausted = this.isExceeded && marks.pressureOf(ownBytes) === 3;
+    const roomBytes = marks.limitBytes - ownBytes;
+    // Overwrites never use up the allowance, but their load can still fill the group.
+    this.isExceeded ||=
+      ownBytes > storeBytes + IDLE_BYTES_MAX &&
+      roomBytes < STREAM_ROOM_BYTES &&
+      storeBytes > 2 * this.allowanceBytes;
+    const isTight = this.isExceeded && roomBytes < STREAM_ROOM_BYTES;
+    const smallBytes = roomBytes < SMALL_ROOM_BYTES ? 0 : SMALL_WRITE_BYTES;
+    this.overwriteBytesMax = isTight ? smallBytes : Number.POSITIVE_INFINITY;
+    this.isOutrun ||= isTight;
+    this.pendingBytesMax = hasRoom
+      ? Number.POSITIVE_INFINITY
+      : Math.max(0, roomBytes) / WRITE_COPIES;
   }
 }

@@ -25,8 +25,8 @@ test.each([
   expect(addsData({ store }, request)).toBe(expected);
 });
 
-test("a full store of open accepts an overwrite, which waits only while an upload pins its pages", () => {
-  const group = () => ({ limitBytes: 128 << 20, freeBytes: 10 << 20 });
+test("a full store of open accepts an overwrite, which waits for an upload and for earlier writes", () => {
+  const group = () => ({ limitBytes: 128 << 20, freeBytes: 22 << 20 });
   const world = new MemberWorld({
     compactsWhenFull: true,
     isInMemory: true,
@@ -46,4 +46,8 @@ test("a full store of open accepts an overwrite, which waits only while an uploa
   pinnedBytes = 0;
   expect([errorOf(world, overwrite), growing.answered]).toEqual([null, false]);
   expect(errorOf(world, growing).message).toContain("shares with its program");
+  store.bytesOf = () => 500_000;
+  const burst = [1, 2].map(() => world.put("old", "x".repeat(400_000)));
+  expect(world.member.parts.account.pendingBytes()).toBeWithin(400_000, 500_000);
+  expect(burst.map((call) => errorOf(world, call))).toEqual([null, null]);
 });

@@ -401,7 +401,8 @@ function startOpened(limitMib, memory) {
 }
 
 test("a small store of open is overwritten without end beside a large program, but not filled", () => {
-  const group = () => ({ limitBytes: 128 * MIB, freeBytes: 10 * MIB });
+  let freeMib = 10;
+  const group = () => ({ limitBytes: 128 * MIB, freeBytes: freeMib * MIB });
   const memory = { residentBytes: () => 40 * MIB, group, collect() {} };
   const world = startOpened(128, memory);
   const put = (key) => {
@@ -413,6 +414,8 @@ test("a small store of open is overwritten without end beside a large program, b
   while (count < 60 && put(`key${count}`) === null) count++;
   expect(count).toBeWithin(5, 30);
   expect(put("other").message).toContain("shares with its program");
+  freeMib = 22;
+  world.run(2000);
   // Overwrites neither wait for a write that needs room, nor keep it waiting until it times out.
   const growing = world.put("other", "x".repeat(100_000));
   const { database } = world.member.state.storage;

@@ -89,6 +89,7 @@ function start(given = {}, writes = []) {
       isExceeded: () => facts.exceeds === "memory",
       awaitsCollection: () => false,
       awaitsTransfer: () => false,
+      awaitsPending: () => false,
       isFullOfData: () => false,
       shouldDelay: () => facts.isGroupShort === true,
       noteRunning: mock(),

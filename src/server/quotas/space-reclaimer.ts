@@ -138,6 +138,7 @@ export class SpaceReclaimer {
   /** Returns whether a write waits while the history gives way to the control group, which never rejects it. */
   awaitsGroup(call: object): boolean {
     const { store, waiting, inMemory } = this.#parts;
+    if (inMemory.awaitsPending()) return this.#compacts();
     if (inMemory.awaitsCollection() || inMemory.awaitsTransfer())
       return this.#compacts() && waiting.waitedMs(call) < DELAY_MS_MAX;
     if (!inMemory.shouldDelay() || waiting.waitedMs(call) >= DELAY_MS_MAX) return false;

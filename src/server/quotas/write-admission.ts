@@ -160,6 +160,8 @@ export class WriteAdmission {
     if (awaitsDisarm || !account.fitsQuota(bytes)) return QUOTA_EXCEEDED;
     if (reclaimer.awaitsDisk(call, bytes)) return DISK_FULL;
     const isExempt = memory.sharesMemory && memory.isShort() && !addsData(this.#parts, request);
+    // The memory of a member shrinks during a pause, so such a write waits before it can be rejected.
+    if (isExempt && reclaimer.awaitsGroup(call)) return GROUP_SHORT;
     const error = memory.refuseWrite(call, bytes - rewrittenBytes, !isExempt);
     if (error !== null) return { limit: "memory", error };
     if (reclaimer.awaitsGroup(call)) return GROUP_SHORT;

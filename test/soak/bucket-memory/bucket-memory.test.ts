@@ -9,14 +9,19 @@ import { drawTask, runTrial } from "./trial.ts";
 const { test } = long.needs("node", { "control groups": hasControlGroups() });
 
 test.each([
-  ["that Bun has filled", { runtime: "bun", share: 0.3 }],
-  ["that was filled before its program on Node grew", { runtime: "node", share: 0.8, size: 1 }],
+  ["of 50 MB beside a program on Bun", { runtime: "bun", share: 0.3, size: 0.6 }],
+  [
+    "that is too large to grow beside a program on Node",
+    { runtime: "node", share: 0.4, size: 0.9 },
+  ],
 ])(
   "a store %s stays usable in 256 MiB",
   async (_name, cell) => {
     const project = await createProject();
     try {
       const task = drawTask(1, { ...cell, limitMib: 256, history: "fill", values: [200_000, 1] });
+      // A long stream of overwrites depends on the speed of the machine, so only `main.ts` runs one.
+      task.overwriteRounds = 1;
       expect((await runTrial(project, task, 0)).writtenMb[0]).toBeGreaterThan(10);
     } finally {
       rmSync(project, { recursive: true });
