@@ -54,6 +54,9 @@ export const AWAITING_CALL = "waiting for the program's first call before taking
 /** Warning of a member that repeats its start after a transient error of the bucket. */
 export const RETRYING_START = "failed to open the archive; retrying";
 
+/** Logged by a member of `open` that repeats a single request to its bucket. */
+export const RETRYING_REQUEST = "a request to the bucket has failed; retrying";
+
 /** Part of the error with which a member of `open` exits if a later start may succeed. */
 export const BUCKET_UNAVAILABLE = "the bucket is unavailable";
 

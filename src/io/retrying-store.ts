@@ -52,6 +52,7 @@ interface Link {
   readonly random: Random;
   readonly isLocal: boolean;
   readonly hasTimeout: boolean;
+  readonly onTransientError?: (() => void) | undefined;
   hasResponded: boolean;
 }
 
@@ -60,12 +61,12 @@ export class RetryingStore implements ObjectStore {
   readonly #backend: StoreBackend;
   readonly #link: Link;
 
-  constructor(backend: StoreBackend, clock: Clock, random: Random) {
+  constructor(backend: StoreBackend, clock: Clock, random: Random, onTransientError?: () => void) {
     this.url = backend.url;
     this.#backend = backend;
     const isLocal = backend.isLocal === true;
     const hasTimeout = backend.hasTimeout ?? !isLocal;
-    this.#link = { clock, random, isLocal, hasTimeout, hasResponded: false };
+    this.#link = { clock, random, isLocal, hasTimeout, onTransientError, hasResponded: false };
   }
 
   /**
@@ -274,6 +275,7 @@ class RetriedRequest<Result> {
       return;
     }
     const link = this.#link;
+    link.onTransientError?.();
     this.#lastError = error;
     if (error.status !== 0) link.hasResponded = true;
     if (error.retryMs > this.#retryMs) {

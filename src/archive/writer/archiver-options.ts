@@ -35,7 +35,7 @@ export interface ArchiverOptions
   /** The member's memory limit, which bounds the buffers. */
   readonly memoryLimitBytes?: number;
   /** Whether the member's disk is absent or only a cache. */
-  readonly archiveIsOnlyCopy?: boolean;
+  readonly archiveIsOnlyCopy: boolean;
   /** Epoch of the member's files; null if it never archived. */
   readonly epoch: Epoch | null;
   readonly started?: StartedTimeline | undefined;

@@ -3,6 +3,7 @@ import {
   AWAITING_CALL,
   BUCKET_UNAVAILABLE,
   LOCAL_ORIGIN,
+  RETRYING_REQUEST,
   RETRYING_START,
 } from "../../base/embedding.ts";
 import { poll, type Timer } from "../../io/index.ts";
@@ -69,7 +70,7 @@ export abstract class MemberRun {
     });
     this.checked = new Promise((resolve, reject) => {
       this.#onChecked = () => {
-        this.#retryWatch?.cancel();
+        this.#endRetryWatch();
         resolve();
       };
       this.ready.then(resolve, reject);
@@ -103,6 +104,7 @@ export abstract class MemberRun {
     for (const line of lines) {
       if (line.includes(READY)) this.#noteReady();
       else if (line.includes(RETRYING_START)) this.#watchRetry();
+      else if (line.includes(RETRYING_REQUEST) && !this.#hasBeenReady) this.#watchRetry();
       else if (line.includes(AWAITING_CALL)) this.#onChecked();
       else if (line.includes(RETURNING)) this.#replacement = null;
       else if (line.includes(REPLACED)) this.#noteReplaced(line);
@@ -114,17 +116,21 @@ export abstract class MemberRun {
 
   /** A takeover that succeeds after every call has given up would displace another instance for nothing. */
   #watchRetry(): void {
-    this.#retryWatch?.cancel();
-    this.#retryWatch = poll(clock, WAITER_POLL_MS, async () => {
-      if (this.signal.aborted) return this.#retryWatch!.cancel();
+    this.#retryWatch ??= poll(clock, WAITER_POLL_MS, async () => {
+      if (this.signal.aborted) return this.#endRetryWatch();
       if (this.#isAsked || this.isAwaited?.() !== false) return;
       void this.end();
       this.failed(BUCKET_UNAVAILABLE);
     });
   }
 
-  #noteReady(): void {
+  #endRetryWatch(): void {
     this.#retryWatch?.cancel();
+    this.#retryWatch = undefined;
+  }
+
+  #noteReady(): void {
+    this.#endRetryWatch();
     this.#hasBeenReady = true;
     this.#isReady();
   }

@@ -1,6 +1,7 @@
 // The calls that wait for the takeover of a bucket, with a member whose takeovers the test decides.
 import { afterEach, beforeEach, expect, test } from "bun:test";
 import { until } from "../../../test/support/until.ts";
+import { GrpcCode } from "../../api/index.ts";
 import { BUCKET_UNAVAILABLE } from "../../base/embedding.ts";
 import { FakeMember } from "../testing/fake-member.ts";
 import { OpenStore } from "./open-store.ts";
@@ -8,15 +9,18 @@ import { OpenStore } from "./open-store.ts";
 const OUTAGE = `503; ${BUCKET_UNAVAILABLE}`;
 
 let member;
+let store;
 let kv;
 let received;
 let takeOver;
 let isAwaited;
+let notedBytes;
 let takeoverCount;
 
 beforeEach(async () => {
   received = [];
   takeoverCount = 0;
+  notedBytes = [];
   // It never responds, so that a call which waits for another one is never sent.
   member = await FakeMember.start((name, { key = [] }) => received.push(name + Buffer.from(key)));
   const start = async (request) => {
@@ -25,6 +29,7 @@ beforeEach(async () => {
     return {
       url: `http://${member.endpoint}`,
       signal: exit.signal,
+      noteMessage: (bytes) => notedBytes.push(bytes),
       release: async () => {},
       takeOver: async () => {
         const failure = await takeOver(++takeoverCount);
@@ -33,7 +38,7 @@ beforeEach(async () => {
       },
     };
   };
-  const store = new OpenStore({ name: "store", start, isDurable: true, onClosed() {} });
+  store = new OpenStore({ name: "store", start, isDurable: true, onClosed() {} });
   kv = await store.open(undefined, null);
 });
 afterEach(async () => {
@@ -88,4 +93,31 @@ test("nobody waits for a takeover whose calls have timed out", async () => {
   takeOver = () => new Promise(() => {});
   expect((await failureOf(kv.get("a", { timeout: 1 }))).code).toBe("TIMEOUT");
   expect(isAwaited()).toBe(false);
+});
+
+test("the sizes of responses and events are reported", async () => {
+  const entry = { key: new Uint8Array(1), value: new Uint8Array(5000) };
+  member.stop();
+  member = await FakeMember.start((name, _request, call) =>
+    name === "Watch" ? call.send({ events: [{ kv: entry }] }) : call.answer({ kvs: [entry] }),
+  );
+  await kv.close();
+  kv = await store.open(undefined, null);
+  takeOver = () => {};
+  await kv.get("a");
+  await kv.watch("a").next();
+  expect(notedBytes.map((bytes) => bytes > 5000)).toEqual([true, true]);
+});
+
+test("a write in doubt is not sent again before the member has shown that it echoes keys", async () => {
+  member.stop();
+  member = await FakeMember.start((name, _request, call) => {
+    if (received.push(name) === 1) call.finish(GrpcCode.Unavailable, "stopping");
+  });
+  await kv.close();
+  kv = await store.open(undefined, null);
+  takeOver = () => {};
+  failureOf(kv.put("a", "1"));
+  await until(() => received.length === 2);
+  expect(received).toEqual(["Put", "Status"]);
 });

@@ -8,7 +8,6 @@ import { isPortTaken } from "./free-ports.ts";
 import { KILLED } from "./member-run.ts";
 import { OpenLimits } from "./open-limits.ts";
 import type { OtherPrograms } from "./other-programs.ts";
-import { garbageLimiter } from "./program-garbage.ts";
 import { StoreHistory } from "./store-history.ts";
 
 /** Address of a client that is closed before its first call. */
@@ -16,7 +15,7 @@ const UNUSED_URL = "unix:///dev/null";
 const HISTORY_ATTEMPTS_MAX = 3;
 
 /** A running member that does not keep the program alive. */
-export interface StoreMember extends Pick<EmbeddedLink, "awaitsReturn"> {
+export interface StoreMember extends Pick<EmbeddedLink, "awaitsReturn" | "noteMessage"> {
   readonly url: string;
   /** Aborts with a MemberError when the member has exited. */
   readonly signal: AbortSignal;
@@ -85,7 +84,7 @@ export class OpenStore {
         this.#waiterCount--;
       };
     },
-    noteMessage: garbageLimiter(),
+    noteMessage: (bytes) => this.#member?.noteMessage?.(bytes),
     awaitsReturn: (waitedMs, timeoutMs) => this.#member?.awaitsReturn(waitedMs, timeoutMs) ?? true,
     generation: () => this.#generation,
     takeoverEndMs: () => this.#takeoverEndMs,

@@ -3,6 +3,7 @@ import { onFreePorts } from "./free-ports.ts";
 import { MemberProcess } from "./member-process.ts";
 import { type MemberSettings, runOptionsOf } from "./member-settings.ts";
 import type { StartRequest, StoreMember } from "./open-store.ts";
+import { garbageLimiter } from "./program-garbage.ts";
 
 export function startPrivateMember(
   settings: MemberSettings,
@@ -26,6 +27,7 @@ export function startPrivateMember(
       signal: member.signal,
       awaitsReturn: (waitedMs, timeoutMs) => member.awaitsReturn(waitedMs, timeoutMs),
       takeOver: awaitsCall ? () => member.takeOver() : undefined,
+      ...(settings.dataDir === undefined && { noteMessage: garbageLimiter() }),
       release: () => member.end(),
     };
   });

@@ -7,6 +7,7 @@ test.each([
   [Infinity, 1, { measurements: 4, collections: 0 }],
   [128, 1, { measurements: 8, collections: 0 }],
   [128, 32, { measurements: 2, collections: 2 }],
+  [48, 1, { measurements: 22, collections: 1 }],
   [32, 1, { measurements: 32, collections: 32 }],
   [0, 1 / 64, { measurements: 128, collections: 128 }],
 ])("with %p MiB free, 64 MiB in messages of %p MiB cost %j", (freeMib, messageMib, expected) => {
@@ -15,7 +16,11 @@ test.each([
     counts.measurements++;
     return freeMib * MIB;
   };
-  const noteMessage = garbageLimiter(measure, () => counts.collections++);
+  const noteMessage = garbageLimiter(
+    measure,
+    () => counts.collections++,
+    () => counts.collections,
+  );
   for (let mib = 0; mib < 64; mib += messageMib) noteMessage(messageMib * MIB);
   expect(counts).toEqual(expected);
 });

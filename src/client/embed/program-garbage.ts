@@ -6,10 +6,13 @@ import { readFileSync } from "node:fs";
 import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
 import { controlGroupMemory } from "../../io/index.ts";
+import { clock } from "./clock.ts";
 
 const MIB = 1024 * 1024;
 /** Free memory below which the group is short. */
 const SHORT_BYTES = 64 * MIB;
+/** Pause after a collection as a multiple of its duration, unless half of that memory is used too. */
+const PAUSE_FACTOR = 10;
 /** Free memory that each byte of a message needs, for its copies in both processes and a margin. */
 const FREE_BYTES_PER_BYTE = 16;
 /** Range of the traffic between two measurements. */
@@ -20,13 +23,19 @@ const STEP_BYTES_MAX = 16 * MIB;
 export function garbageLimiter(
   freeBytes: () => number = groupFreeBytes,
   collect: () => void = collectGarbage,
+  nowMs: () => number = () => clock.monotonicMs(),
 ): (bytes: number) => void {
   let untilCheckBytes = STEP_BYTES_MIN;
+  let pauseEndMs = 0;
   return (bytes) => {
     untilCheckBytes -= bytes;
     if (untilCheckBytes > 0) return;
     const free = freeBytes();
-    if (free < SHORT_BYTES + 4 * bytes) collect();
+    const startMs = nowMs();
+    if (free - 4 * bytes < (startMs < pauseEndMs ? SHORT_BYTES / 2 : SHORT_BYTES)) {
+      collect();
+      pauseEndMs = startMs + (nowMs() - startMs) * PAUSE_FACTOR;
+    }
     untilCheckBytes = Math.max(
       STEP_BYTES_MIN,
       Math.min(STEP_BYTES_MAX, free / FREE_BYTES_PER_BYTE),

@@ -33,6 +33,7 @@ interface ArchiveUse {
   readonly expectedMountPoint?: string | undefined;
   /** Whether to wait for a directory for as long as it takes, which a member must not do. */
   readonly isCommand?: boolean;
+  readonly onTransientError?: (() => void) | undefined;
 }
 
 /** Returns a text that says which flag is wrong, and why. */
@@ -40,7 +41,7 @@ export async function openArchiveAt(
   place: ArchivePlace,
   clock: Clock,
   logger: Logger,
-  { expectedMountPoint, isCommand = false }: ArchiveUse = {},
+  { expectedMountPoint, isCommand = false, onTransientError }: ArchiveUse = {},
 ): Promise<OpenedArchive | string> {
   const { archive: url, "archive-endpoint": endpoint } = place;
   const plain =
@@ -63,6 +64,7 @@ export async function openArchiveAt(
     nextTurn,
     memory,
   };
-  const store = new EncryptedStore(new RetryingStore(plain, clock, tools.random), keys, tools);
+  const retrying = new RetryingStore(plain, clock, tools.random, onTransientError);
+  const store = new EncryptedStore(retrying, keys, tools);
   return { files: new ArchiveFiles(store, tools, clock), store, keyId: keys?.ids().at(-1) ?? null };
 }

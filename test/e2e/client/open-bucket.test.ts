@@ -170,6 +170,23 @@ long.describe("open on a bucket", () => {
     expect([await program.exited, program.lines, program.errors]).toEqual([0, ["TIMEOUT"], ""]);
   });
 
+  test("gives up a takeover in an outage once no call waits", async () => {
+    await createStore();
+    await using kv = await open(location);
+    const end = new AbortController();
+    intercept = (kind) => {
+      if (kind !== "LIST") return;
+      // The retry would wait for minutes, because the bucket responds to everything else.
+      holdTakeover();
+      end.abort();
+      return new Response("", { status: 503 });
+    };
+    await failureOf(kv.get("a", { signal: end.signal }));
+    await until(() => members().length === 0);
+    intercept = () => {};
+    expect(await kv.increment("a")).toBe(2);
+  });
+
   test("moves a store to a bucket and to a cluster with the steps of the guide", async () => {
     const guide = readFileSync(`${repositoryDirectory}/docs/guides/embedding.md`, "utf8");
     const [, code, commands] = /## Move a store.*?```ts\n(.*?)```.*?```sh\n(.*?)```/s.exec(guide);
