@@ -39,6 +39,7 @@ export {
 export { verifyRecords, verifyTimeline } from "./restore/verify.ts";
 export { removeImage } from "./retention/images.ts";
 export { pruneTimeline, pruneTimelines } from "./retention/prune-archive.ts";
+export { replacedStoreText } from "./shared/log-follower.ts";
 export { checkSharable, SharedLog } from "./shared/shared-log.ts";
 export {
   type BegunEpoch,

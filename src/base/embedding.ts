@@ -60,6 +60,9 @@ export const RETRYING_REQUEST = "a request to the bucket has failed; retrying";
 /** Part of the error with which a member of `open` exits if a later start may succeed. */
 export const BUCKET_UNAVAILABLE = "the bucket is unavailable";
 
+/** A sharing member logs this with the field `store`. Its successors get that as the value of `RESTART_VARIABLE`. */
+export const JOINED_STORE = "joined the shared store";
+
 /** Part of the error that calls get while an opened directory is missing. */
 export const STORE_MISSING = "was removed or moved while it was open";
 

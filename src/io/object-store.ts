@@ -19,7 +19,7 @@ export interface ObjectStore {
   remove(name: string): Promise<void>;
   /** Returns the cause and the remedy if the latest write has revealed a store whose conditions are not atomic. */
   knownDefect?(): string | null;
-  /** Returns the latest time that a response has stated, rounded down to seconds, or 0 if none has. */
+  /** Returns the time in the response to the latest request, rounded down to seconds, or 0 if none had a date. */
   latestDateMs?(): number;
 }
 

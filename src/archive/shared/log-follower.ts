@@ -62,7 +62,7 @@ export class LogFollower {
   /** The end of the log at the latest listing. */
   #listedEnd: Position;
   #listed = NEVER;
-  #creatorSeen = NEVER;
+  #anchored = NEVER;
   /** Number of names that the next read tries at once. */
   #window = 1;
 
@@ -91,6 +91,7 @@ export class LogFollower {
     if (!isListed) return;
     this.#listedEnd = this.end;
     this.#listed = seen;
+    this.#anchored = seen;
   }
 
   /** Reads up to the first free name. Returns null if names cannot be trusted. */
@@ -105,10 +106,11 @@ export class LogFollower {
       const reads = Array.from({ length }, (_, offset) =>
         readNextObject(this.#archive, { ...end, number: chain.last.number + offset }),
       );
-      // All names are free in an emptied bucket. A new store there accepts no write for NAME_TRUST_MS.
-      const isKnown = this.#ageMs(this.#creatorSeen) < NAME_TRUST_MS || this.#hasSameCreator();
-      const [isSameStore, ...objects] = await Promise.all([isKnown, ...reads]);
-      if (!isSameStore || !this.isRecent()) return null;
+      // The next name is also free in a bucket that has lost objects. A new store accepts no write for NAME_TRUST_MS.
+      const isAnchored = this.#ageMs(this.#anchored) < NAME_TRUST_MS;
+      const [anchor, ...objects] = await Promise.all([isAnchored ? end : this.#at(end), ...reads]);
+      if (!isSame(end, anchor) || !this.isRecent()) return null;
+      if (!isAnchored) this.#anchored = seen;
       for (const object of objects) {
         if (object === null) {
           const wanted = Math.max(chain.objects.length + 1, this.#window - 1);
@@ -163,8 +165,8 @@ export class LogFollower {
     const anchors = [...new Set([this.#listedEnd, this.end])].filter((each) => each.number > 0);
     const [objects, isSameStore, ...stored] = await Promise.all([
       archive.store.list(`${timeline}/log/`, logName(timeline, before)),
-      this.#hasSameCreator(),
-      ...anchors.map((each) => readNextObject(archive, { ...each, number: each.number - 1 })),
+      timelineOf(archive, timeline).then((begun) => (begun?.creator ?? null) === this.#creator),
+      ...anchors.map((each) => this.#at(each)),
     ]);
     let listing = await paced(archive.tools, parseListing(objects));
     const doubtful = anchors.filter((anchor, at) => !isSame(anchor, stored[at]));
@@ -190,24 +192,21 @@ export class LogFollower {
   }
 
   #replaced(isDetached: boolean): LostPosition {
-    const message =
-      `the store in ${this.#archive.store.url} was deleted or replaced while this program had it open; ` +
-      "check the bucket, and then restart the program";
     // Before the first listing, nothing was served, and the download may have read an object in a freed name.
-    return new LostPosition(message, this.#listed !== NEVER, isDetached);
+    return new LostPosition(replacedStoreText(this.#archive), this.#listed !== NEVER, isDetached);
   }
 
-  async #hasSameCreator(): Promise<boolean> {
-    const sent = currentInstant(this.#archive.clock);
-    const begun = await timelineOf(this.#archive, this.end.timeline);
-    if ((begun?.creator ?? null) !== this.#creator) return false;
-    this.#creatorSeen = sent;
-    return true;
+  #at(position: Position): Promise<ReadLogObject | null> {
+    return readNextObject(this.#archive, { ...position, number: position.number - 1 });
   }
 
   #ageMs(instant: Instant): number {
     return ageOf(this.#archive.clock, instant);
   }
+}
+
+export function replacedStoreText({ store }: ArchiveFiles): string {
+  return `${store.url} was deleted or replaced while this program had it open; check it, and restart the program`;
 }
 
 type Link = Pick<Position, "number" | "digest" | "takeover">;

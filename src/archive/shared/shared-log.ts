@@ -10,7 +10,7 @@ import { bufferSizes } from "../format/buffer-sizes.ts";
 import { digestOf } from "../format/envelope.ts";
 import { SHARED, SHARING_VERSION, type Sharing, WriterState } from "../format/log-object.ts";
 import { beginEpoch, type Instance, LEASE_MARGIN } from "../timeline/begin-epoch.ts";
-import { recordClockStep, TIME_PRECISION_MS } from "../timeline/clock-steps.ts";
+import { recordClockStep } from "../timeline/clock-steps.ts";
 import type { LogSource } from "../timeline/log-source.ts";
 import { currentInstant } from "../timeline/ownership.ts";
 import {
@@ -28,6 +28,8 @@ import { WriteTurns } from "./write-turns.ts";
 const POLL_MS = 250;
 /** Time after which a call that has waited for the log has certainly timed out. */
 const WANTED_MS_MAX = 10_000;
+/** Time after which an object is not sent again, because its callers have been told that it timed out. */
+const ATTEMPT_MS_MAX = 7000;
 const BACKLOG_BYTES_MAX = 64 << 20;
 const AUDIT_OBJECTS = 32;
 const AUDIT_INTERVAL_MS = 3_600_000;
@@ -55,9 +57,10 @@ export interface SharedLogOptions extends Pick<AuditParts, "archive" | "logger" 
   readonly onFailure: (error: Error) => void;
 }
 
-/** An object that was sent. No other is built until the owner of its number is known. */
+/** An object that was sent. Its commands go into no other until the owner of its number is known. */
 interface Attempt extends SealedObject {
   readonly settle: () => void;
+  readonly untilMs: number;
   /** Undefined while the latest request has had no response. */
   isStored: boolean | undefined;
 }
@@ -136,6 +139,11 @@ export class SharedLog {
     const isNew = isRollback ? end.number === 1 : end.number === 0 && creator?.startsWith(SHARED);
     if (isOpen(end) || isNew || end.state !== WriterState.running) return null;
     return `a program${this.#ownerHost ? ` on ${this.#ownerHost}` : ""} without the option "shared"`;
+  }
+
+  needsTakeover(): boolean {
+    const isWaiting = this.#options.archive.clock.monotonicMs() < this.#leaseEndMs;
+    return (isWaiting || !isOpen(this.#follower.end)) && this.defect() === null;
   }
 
   defect(): string | null {
@@ -222,6 +230,10 @@ export class SharedLog {
     const sentMs = clock.monotonicMs();
     if (this.#wasFrozen() || sentMs < this.#leaseEndMs || !this.#mayWriteAfter(end)) return;
     if (isOpen(end)) {
+      if (this.#attempt !== null && sentMs > this.#attempt.untilMs) {
+        this.#attempt.settle();
+        this.#attempt = null;
+      }
       // After an unknown outcome, the same bytes are sent again.
       this.#attempt ??= await this.#draft(end);
       const { file, bytes } = this.#attempt;
@@ -248,18 +260,20 @@ export class SharedLog {
     const { archive, instance, source, memoryLimitBytes } = this.#options;
     const { objectBytes } = bufferSizes(memoryLimitBytes);
     const { entries, renewals, settle } = this.#member.draft(end.last, objectBytes);
+    const untilMs = archive.clock.monotonicMs() + ATTEMPT_MS_MAX;
     const entry = entries.at(-1);
     const last = entry
       ? { index: entry.index, term: entry.term, digest: digestOf(archive.tools, entry.data) }
       : end.last;
-    // An exclusive owner dates its objects by its own clock, which may be ahead.
-    const wallMs = Math.max(this.time.nowMs(), end.sharing ? end.wallMs! : 0);
+    const [nowMs, previousMs] = [this.time.nowMs(), end.wallMs ?? 0];
+    // The estimates of two programs differ a little. An exclusive owner's clock may have been far ahead.
+    const wallMs = previousMs - nowMs > WANTED_MS_MAX ? nowMs : Math.max(nowMs, previousMs);
     const { auditNumber = end.number, auditMs = 0 } = end.sharing ?? {};
     // Renewals and expiries never wait for an audit, but may be all that a store receives.
     const isOverdue = this.auditState() === "due" && end.number - auditNumber >= 2 * AUDIT_OBJECTS;
     const claimsAudit = isOverdue || this.#isAuditWanted();
-    if (wallMs < (end.wallMs ?? 0) - TIME_PRECISION_MS)
-      await recordClockStep(archive, end.timeline, end.last.index + 1, end.wallMs!, wallMs);
+    if (wallMs < previousMs)
+      await recordClockStep(archive, end.timeline, end.last.index + 1, previousMs, wallMs);
     const sealed = await sealNext(archive, end, {
       epoch: end.epoch,
       isComplete: true,
@@ -280,7 +294,7 @@ export class SharedLog {
         renewals,
       },
     });
-    return { ...sealed, settle, isStored: undefined };
+    return { ...sealed, settle, untilMs, isStored: undefined };
   }
 
   async #catchUp(): Promise<void> {

@@ -133,14 +133,14 @@ async function serveCopy({ io }: ControlContext, directory: string): Promise<Buc
   const url = process.platform === "win32" ? "http://127.0.0.1:0" : `unix://${directory}/socket`;
   const settings = await settingsFrom([
     `--data-dir=${directory}`,
-    `--listen-client-urls=${url}`,
-    "--advertise-client-urls=http://localhost:2379",
     "--listen-peer-urls=",
     "--quota-backend-bytes=-1",
     "--unsafe-no-fsync",
   ]);
   if (settings instanceof ConfigProblem) return fail(settings.message);
-  const running = await startMember(settings.config, {
+  // The flag would split a path that contains a comma.
+  const config = { ...settings.config, "listen-client-urls": [url] };
+  const running = await startMember(config, {
     log: createLogger({ level: "fatal", format: "json", outputs: [() => {}] }),
     commandLine: [],
     traceAttributes: "",

@@ -36,12 +36,13 @@ export async function open(location: StoreLocation, options?: OpenOptions): Prom
   const name = kind === "directory" ? realDirectory(text) : text;
   const isShared: unknown = kind === "bucket" && (options?.shared ?? false);
   if (typeof isShared !== "boolean") throw new TypeError("shared must be true or false");
+  const joined = isShared ? { store: "" } : undefined;
   const stores = openStores();
   const store =
     stores.get(name) ??
     new OpenStore({
       name: kind === "directory" ? name : "the store",
-      start: (request) => startMemberFor({ kind, text: name }, request, isShared),
+      start: (request) => startMemberFor({ kind, text: name }, request, joined),
       isShared,
       isDurable: kind !== "memory",
       onClosed: () => stores.delete(name),
@@ -81,10 +82,10 @@ function realPathOf(path: string): string {
 async function startMemberFor(
   { kind, text }: ParsedLocation,
   request: StartRequest,
-  sharesBucket: boolean,
+  joined: { store: string } | undefined,
 ): Promise<StoreMember> {
   if (kind !== "directory") {
-    return startPrivateMember(kind === "bucket" ? { archive: text } : {}, request, sharesBucket);
+    return startPrivateMember(kind === "bucket" ? { archive: text } : {}, request, joined);
   }
   const shared = process.platform === "win32" ? null : await attachSharedMember(text, request);
   if (shared !== null) return shared;

@@ -1,8 +1,15 @@
 /** Connects a member with the log that it shares with other programs. */
 import { EtcdError, errStopped, GrpcCode } from "../../api/index.ts";
-import { type ArchiveFiles, SharedLog } from "../../archive/index.ts";
+import {
+  type ArchiveFiles,
+  replacedStoreText,
+  SharedLog,
+  timelineOf,
+} from "../../archive/index.ts";
+import { JOINED_STORE } from "../../base/embedding.ts";
 import { availableMemoryBytes } from "../../io/index.ts";
 import { Sequencer } from "../../server/index.ts";
+import { StartProblem } from "../../storage/index.ts";
 import type { ArchivedStart } from "../data/take-over.ts";
 import type { MemberHost, RunningArchive, RunningMember } from "../running-member.ts";
 
@@ -46,7 +53,16 @@ export function attachSharedLog(
     sequencer.stop(errStopped);
   };
   return {
-    begin: async () => log.start(sequencer),
+    begin: async () => {
+      const { joined = { store: "" } } = host;
+      // After a rollback, the program continues on another timeline, but the previous one is still there.
+      const [timeline, creator] = joined.store.split("/");
+      if (creator && (await timelineOf(archive, timeline!))?.creator !== creator)
+        throw new StartProblem(replacedStoreText(archive));
+      joined.store = `${started!.end.timeline}/${started!.creator ?? ""}`;
+      logger.info(JOINED_STORE, { store: joined.store });
+      log.start(sequencer);
+    },
     replaced: new Promise(() => {}),
     isCaughtUp: () => true,
     stop: () => stop(STOP_MS).then(() => null),

@@ -8,6 +8,7 @@ import {
   checkWritePermission,
   type Epoch,
   type Instance,
+  replacedStoreText,
   SHARED,
   type StartedTimeline,
 } from "../../archive/index.ts";
@@ -170,12 +171,7 @@ export class Takeover {
       }
       case "found": {
         const { clusterId } = facts.founding!;
-        if (!policy.mayFound) {
-          throw new StartProblem(
-            `the store in ${archive.store.url} was deleted while this program had it open; ` +
-              "check the bucket, and then restart the program",
-          );
-        }
+        if (!policy.mayFound) throw new StartProblem(replacedStoreText(archive));
         if (policy.options.sharesLog) checkSharable(archive, null);
         await this.#refuseUpload();
         if (policy.archiveIsOnlyCopy) await archive.requireAtomicity();

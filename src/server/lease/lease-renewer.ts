@@ -78,7 +78,7 @@ export class LeaseRenewer {
    * `renew` is needed.
    */
   renewNow(id: bigint): number {
-    if (this.#parts.lessor.whenRecorded !== null || this.#parts.sharesLog) return -1;
+    if (this.#parts.lessor.whenRecorded !== null) return -1;
     if (!this.#parts.check.isConfirmed() || !this.#pending.catchUp()) return -1;
     const { seconds, isCheckpointed, hasDeadline } = this.#renewOne(id);
     if (seconds <= 0 || isCheckpointed || hasDeadline) return -1;

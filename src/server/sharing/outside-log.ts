@@ -8,6 +8,7 @@ export interface OutsideLog {
   isRecent(): boolean;
   hasReached(timeMs: number): boolean;
   owner(): string | null;
+  needsTakeover(): boolean;
   defect(): string | null;
   auditState(): "none" | "due" | "running";
 }

@@ -32,6 +32,11 @@ const LEASES_MAX = 4096;
 const COMMAND_BYTES = 512;
 /** A download needs more than this, so it then either sheds garbage or fails with a clear error. */
 const FREE_BYTES_MIN = 12 << 20;
+/** Time after a deadline from which reads no longer wait for an exclusive owner to expire its key. */
+const OWNER_DELAY_MS_MAX = 3000;
+const KEYS_MAX = 16_384;
+/** Time for which the record of an idempotency key certainly lasts, beyond the lag that a command may have. */
+const RECORD_MS_MIN = 45_000;
 const UNSUPPORTED =
   /^(?:AuthEnable|UserAdd|RoleAdd|Member(?:Add|Remove|Update|Promote)|MoveLeader|Downgrade|Restore)$/;
 
@@ -51,6 +56,8 @@ export class Sequencer implements CommandSequencer {
   readonly #decisions = new Map<number, Uint8Array>();
   /** The entries with which a new store begins, which are the same in every program. */
   readonly #founding: readonly Entry[];
+  /** The latest idempotency keys, each with the store's time at its first use. */
+  readonly #keys = new Map<string, number>();
   #waitingBytes = 0;
   #waitingGrants = 0;
   #isStopped = false;
@@ -109,6 +116,7 @@ export class Sequencer implements CommandSequencer {
     const { options, edge, parts } = this.#member;
     const [kind, defect, owner] = [kindOf(data), this.#log.defect(), this.#log.owner()];
     if (defect !== null) return refusal(defect);
+    if (this.#hasOutlivedRecord(caller?.context.idempotencyKey)) return errTimeout;
     // `open` sets the history even for a program that only reads, and even listing the alarms is a command.
     const isSetting = kind === CommandKind.settingSet || kind === CommandKind.alarm;
     if (isSetting && owner !== null) return refusal(`${owner} owns the store`);
@@ -141,6 +149,7 @@ export class Sequencer implements CommandSequencer {
   /** Returns for whom an object is needed. Nothing expires while nobody would notice, so an idle program is silent. */
   demand(): "none" | "background" | "caller" {
     this.#dropAbandoned();
+    if (this.calls.hasWrite() && this.#log.needsTakeover()) return "caller";
     for (const { caller } of this.#waiting) if (caller !== null) return "caller";
     const { parts, state } = this.#member;
     // A full store rejects the writes with which its compaction would go.
@@ -206,6 +215,14 @@ export class Sequencer implements CommandSequencer {
     const { parts, options, state } = this.#member;
     if (state.lessor.isPrimary())
       this.#leases.setTimers(options.clock.monotonicMs(), this.#log.time.latestMs());
+    const owner = this.#log.owner();
+    if (
+      owner !== null &&
+      this.#firstExpiryMs() < this.#log.time.earliestMs() - OWNER_DELAY_MS_MAX
+    ) {
+      const remedy = "if it has stopped, make one put to take the store over";
+      parts.reads.failWaiting(refusal(`${owner} owns the store, but expires no keys; ${remedy}`));
+    }
     parts.reads.retry();
     this.calls.review();
   }
@@ -213,6 +230,7 @@ export class Sequencer implements CommandSequencer {
   /** A read needs everything that was committed when it arrived, and the expiries that were due by then. */
   #mayRead(arrivedMs: number | undefined): boolean {
     if (arrivedMs === undefined || !this.#log.hasReached(arrivedMs)) return false;
+    if (this.#member.parts.reads.waitingCount === 0) return true;
     const waitedMs = this.#member.options.clock.monotonicMs() - arrivedMs;
     return this.#firstExpiryMs() > this.#log.time.earliestMs() - waitedMs;
   }
@@ -243,6 +261,15 @@ export class Sequencer implements CommandSequencer {
     for (const ID of this.#leases.expiredBy(nowMs))
       add(CommandKind.leaseRevoke, encoded(encodeLeaseRevokeRequest, { ID }));
     return commands;
+  }
+
+  /** A client stops retrying in time, unless its clocks have stood still while the other programs went on. */
+  #hasOutlivedRecord(key: string | undefined): boolean {
+    if (key === undefined) return false;
+    const nowMs = this.#log.time.earliestMs();
+    if (!this.#keys.has(key)) this.#keys.set(key, nowMs);
+    if (this.#keys.size > KEYS_MAX) this.#keys.delete(this.#keys.keys().next().value!);
+    return nowMs - this.#keys.get(key)! > RECORD_MS_MIN;
   }
 
   #dropAbandoned(): void {

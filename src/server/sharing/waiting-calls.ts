@@ -1,6 +1,7 @@
 /**
  * Holds the calls of a shared store until the member's state is recent enough to admit them. A write also waits for an
- * audit that is due, because a platform may freeze or kill the program as soon as its calls have returned.
+ * audit that is due, because a platform may freeze or kill the program as soon as its calls have returned. It waits
+ * for a takeover here too, so that its TTL does not run meanwhile.
  */
 import {
   type EtcdError,
@@ -60,7 +61,7 @@ export class WaitingCalls {
     const { log } = this.#parts;
     if (method === "LeaseKeepAlive" || (method === "Range" && !request.serializable)) return false;
     if (!ORDERED.includes(method) || !log.isRecent() || this.#held.length > 0) return true;
-    return isKeyWrite(method, request) && log.auditState() === "due";
+    return isKeyWrite(method, request) && (log.needsTakeover() || log.auditState() === "due");
   }
 
   add(call: WaitingCall): void {
@@ -92,7 +93,7 @@ export class WaitingCalls {
       const isLate = waitedMs >= timeoutMs || this.#mayBeLateRetry(held);
       const mustWait: boolean =
         (needsEnd && !log.hasReached(arrivedMs)) ||
-        (isWrite && (isWriteHeld || this.#awaitsAudit(held, waitedMs)));
+        (isWrite && (isWriteHeld || log.needsTakeover() || this.#awaitsAudit(held, waitedMs)));
       if (mustWait && !isLate) {
         isWriteHeld ||= isWrite;
         this.#held.push(held);

@@ -23,7 +23,7 @@ beforeAll(() => {
   );
   process.env.STORAGE_EMULATOR_HOST = writable.url.origin;
   directory = mkdtempSync(`${tmpdir()}/ctl-`);
-  mkdirSync(`${directory}/tmp`);
+  mkdirSync(`${directory}/a, b`);
 });
 afterAll(async () => {
   delete process.env.STORAGE_EMULATOR_HOST;
@@ -35,7 +35,7 @@ async function cairn(line) {
   const env = {
     ...process.env,
     STORAGE_EMULATOR_HOST: readOnly.url.origin,
-    TMPDIR: `${directory}/tmp`,
+    TMPDIR: `${directory}/a, b`,
     ETCDCTL_DIAL_TIMEOUT: `${WAIT_MS}ms`,
     ETCDCTL_COMMAND_TIMEOUT: `${WAIT_MS}ms`,
   };
@@ -43,7 +43,7 @@ async function cairn(line) {
   const child = Bun.spawn([executablePath(), ...line.split(" ")], options);
   const [output, errors] = await Promise.all([child.stdout.text(), child.stderr.text()]);
   const code = await child.exited;
-  expect(readdirSync(`${directory}/tmp`)).toEqual([]);
+  expect(readdirSync(`${directory}/a, b`)).toEqual([]);
   return { code, output, errors };
 }
 

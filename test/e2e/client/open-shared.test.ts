@@ -7,7 +7,7 @@ import { WAIT_MS } from "../../support/limits.ts";
 import { long } from "../../support/marks.ts";
 import { repositoryDirectory } from "../../support/reference.ts";
 import { until } from "../../support/until.ts";
-import { createProject } from "../../support/user-project.ts";
+import { createProject, processesWith } from "../../support/user-project.ts";
 import { S3StandIn } from "../archive/s3-stand-in.ts";
 
 const STORE = "s3://bucket/store";
@@ -90,4 +90,26 @@ long
     }
     using reader = await start(bucket, SHARED);
     expect(await reader.run('(await kv.get("total")).text()')).toBe("210");
+  });
+
+long
+  .needs("linux")
+  .test.concurrent("a program forgets a wrong date, but not which store it has used", async () => {
+    await using bucket = new S3StandIn();
+    const location = `s3://bucket/${crypto.randomUUID()}`;
+    const join = () => new DrivenProgram(project, bucket.environment).open(location, SHARED);
+    using first = await join();
+    await first.run('void (await kv.put("a", "1"))');
+    const [member] = processesWith(`--archive=${location}`);
+    bucket.aheadMs = 86_400_000;
+    await first.run('void (await kv.get("a"))');
+    bucket.aheadMs = 0;
+    using second = await join();
+    await second.run('{ await kv.put("b", "2", { ttl: "1h" }); await kv.close(); }');
+    expect(await first.run('(await kv.get("b"))?.text()')).toBe("2");
+    process.kill(member, "SIGKILL");
+    bucket.objects.clear();
+    await second.open(location, SHARED);
+    await second.run('void (await kv.get("a"))');
+    await expect(first.run('kv.get("a")')).rejects.toThrow("was deleted or replaced");
   });

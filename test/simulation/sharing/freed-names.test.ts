@@ -159,3 +159,28 @@ test(
     expect((await writer.put("later")).header.revision).toBeGreaterThan(3);
   }),
 );
+
+test(
+  "a busy reader notices an older copy of the bucket within three seconds",
+  scenario(async ({ stage, objects, start, write, names }) => {
+    const program = start();
+    await write(program, 4);
+    objects.delete(names("/log/").at(-1));
+    for (let count = 0; count < 3; count++) await Promise.all([program.scan(), stage.sleep(1000)]);
+    expect((await program.scan()).error).toContain("was deleted or replaced");
+  }),
+);
+
+test(
+  "a restarted member joins only the store that its program has used",
+  scenario(async ({ bucket, start, write, read }) => {
+    const joined = { store: "" };
+    await write(start({ joined }));
+    await read(start({ joined, isRestart: true }));
+    bucket.empty();
+    await start().scan();
+    expect((await start({ joined, isRestart: true }).scan()).error).toContain(
+      "was deleted or replaced",
+    );
+  }),
+);

@@ -25,7 +25,7 @@ class ProgramMember extends SupervisedMember {
   }
 
   surroundings() {
-    const { bucket, isShared, flags, options, isRestart } = this.settings;
+    const { bucket, isShared, flags, options, isRestart, joined } = this.settings;
     return {
       flags: {
         name: "embedded",
@@ -34,7 +34,7 @@ class ProgramMember extends SupervisedMember {
         "archive-sync": true,
         ...flags,
       },
-      host: { embedding: isShared ? "joined" : "opened", isRestart },
+      host: { embedding: isShared ? "joined" : "opened", isRestart, joined },
       options,
       bucket,
       network: new SimNetwork(this.stage.world),

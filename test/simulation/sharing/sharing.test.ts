@@ -4,7 +4,7 @@ import { SHARING_VERSION } from "../../../src/archive/format/log-object.ts";
 import { appendObject, endOfTimeline } from "../../../src/archive/timeline/timeline-end.ts";
 import { OWN_RELEASE } from "../../../src/base/releases.ts";
 import { forEachSeed } from "../../../src/io/testing/test-seed.ts";
-import { CommandKind } from "../../../src/state/machine/index.ts";
+import { CommandKind, decodeCommand, kindOf } from "../../../src/state/machine/index.ts";
 import { long } from "../../support/marks.ts";
 import { HOUR_MS } from "../archive/stage.ts";
 import { expectNoViolation } from "../archive/stage-run.ts";
@@ -53,7 +53,7 @@ test(
     );
     owner.freeze();
     await stage.sleep(7000);
-    expect((await reader.scan()).error).toContain('without the option "shared" owns the store');
+    expect((await reader.scan()).error).toMatch(/owns the store.*make one put/);
     owner.thaw();
     await write(owner);
     await read(reader);
@@ -216,12 +216,13 @@ long.test(
     bucket.disturb("deaf", 8000, sleeper.process);
     const send = () => sleeper.put("once", {}, { idempotencyKey: "key" });
     expect((await send()).error).toContain("timed out");
-    sleeper.freeze();
+    sleeper.freeze("both");
     const retried = send();
     for (let second = 0; second < 170; second++)
       await Promise.all([write(busy), stage.sleep(1000)]);
     sleeper.thaw();
     await retried;
+    await send();
     expect((await busy.scan()).keys.get("once").version).toBe(1);
   }),
 );
@@ -258,5 +259,58 @@ test(
     const sharing = { ...end.sharing, version: SHARING_VERSION + 1 };
     await appendObject(files, end, { ...end, sharing, instance: "later", entries: [], marks: [] });
     expect((await program.scan()).error).toContain("upgrade this program");
+  }),
+);
+
+test(
+  "a write that has timed out is not stored by a later one",
+  scenario(async ({ stage, bucket, start, write }) => {
+    const program = start();
+    await write(program, 3);
+    bucket.disturb("rejecting", 30_000, null);
+    expect((await program.put("abandoned")).error).toContain("timed out");
+    await stage.sleep(60_000);
+    await write(program);
+    expect(await keysOf(program)).not.toContain("abandoned");
+  }),
+);
+
+test(
+  "a TTL does not run during a takeover",
+  scenario(async ({ start }) => {
+    const program = start();
+    await program.put("a", { ttl_ms: 1000 });
+    expect(await keysOf(program)).toEqual(["a"]);
+  }),
+);
+
+test(
+  "a restarted member lets its client confirm a write that may be a late retry",
+  scenario(async ({ stage, start, write, read }) => {
+    const busy = start();
+    await write(busy, 3);
+    const restarted = start({ isRestart: true });
+    await read(restarted);
+    await stage.sleep(60_000);
+    await write(busy);
+    const send = () => restarted.put("a", {}, { idempotencyKey: "key" });
+    expect([(await send()).error, (await send()).error]).toEqual([
+      "etcdserver: request timed out",
+      undefined,
+    ]);
+  }),
+);
+
+test(
+  "the commands of two programs have different origins",
+  scenario(async ({ bucket: { files }, start, write }) => {
+    await write(start());
+    await write(start());
+    const { logs } = await files.listing((await files.timelines())[0]);
+    const objects = (await Promise.all(logs.map((file) => files.log(file)))).flat();
+    const puts = objects
+      .flatMap(({ entries }) => entries)
+      .filter(({ index, data }) => index > 1 && kindOf(data) === CommandKind.put);
+    expect(new Set(puts.map(({ data }) => decodeCommand(data).origin)).size).toBe(2);
   }),
 );

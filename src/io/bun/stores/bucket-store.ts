@@ -73,7 +73,7 @@ export class BucketStore<Credentials> implements StoreBackend {
   /** Corrects the time in signatures, and nothing else. */
   #clockOffsetMs = 0;
   #defect: string | null = null;
-  #dateMs = 0;
+  #date = { timeMs: 0, sentMs: 0 };
 
   constructor({ url, prefix }: BucketAddress, protocol: BucketProtocol<Credentials>) {
     this.url = url;
@@ -97,7 +97,7 @@ export class BucketStore<Credentials> implements StoreBackend {
   }
 
   latestDateMs(): number {
-    return this.#dateMs;
+    return this.#date.timeMs;
   }
 
   knownDefect(): string | null {
@@ -151,6 +151,7 @@ export class BucketStore<Credentials> implements StoreBackend {
     const usedOffsetMs = this.#clockOffsetMs;
     const now = new Date(Date.now() + usedOffsetMs);
     const authorized = this.#protocol.authorize(request, credentials, now);
+    const sentMs = performance.now();
     const response = await sendRequest(label, authorized, attempt);
     const { status } = response;
     if (response.ok && isForeignPage(request, response)) {
@@ -162,7 +163,8 @@ export class BucketStore<Credentials> implements StoreBackend {
     const rejection = response.ok ? null : this.#protocol.parseRejection(response, request.method);
     if (rejection === null || (expected !== undefined && rejection[expected])) {
       this.#accepted = credentials;
-      this.#dateMs = Math.max(this.#dateMs, Date.parse(response.headers.get("date") ?? "") || 0);
+      const timeMs = Date.parse(response.headers.get("date") ?? "");
+      if (timeMs > 0 && sentMs >= this.#date.sentMs) this.#date = { timeMs, sentMs };
       return rejection === null ? response : null;
     }
     const { code, hint, isUnauthenticated } = rejection;
