@@ -53,6 +53,8 @@ export interface EmbeddedLink {
   readonly takeoverEndMs?: () => number;
   /** Counts a call that waits for a connection, until the result is called. Only `open` sets it. @internal */
   readonly addWaiter?: () => () => void;
+  /** Returns whether calls can pile up behind a takeover. @internal */
+  readonly isBucket?: () => boolean;
   /** Called with the size of each request and response. @internal */
   readonly noteMessage?: (bytes: number) => void;
   /** What each open connection has seen of the store. @internal */

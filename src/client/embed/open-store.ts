@@ -84,6 +84,7 @@ export class OpenStore {
         this.#waiterCount--;
       };
     },
+    isBucket: () => this.#member?.takeOver !== undefined,
     noteMessage: (bytes) => this.#member?.noteMessage?.(bytes),
     awaitsReturn: (waitedMs, timeoutMs) => this.#member?.awaitsReturn(waitedMs, timeoutMs) ?? true,
     generation: () => this.#generation,

@@ -163,8 +163,8 @@ export class SocketCaller extends ClusterCaller<ClientMethod, Uint8Array, Uint8A
       connection = await this.#pick(deadline, options);
       this.#startDeferredTimeout(deadline);
       const write = options.idempotentWrite;
-      // The member of `open` is known to echo keys, so only a retry has to make sure.
-      if (write?.isInDoubt === false && this.#options.embedded?.addWaiter) write.admit(true);
+      // The member of a bucket is known to echo keys, so only a retry has to make sure.
+      if (write?.isInDoubt === false && this.#options.embedded?.isBucket?.()) write.admit(true);
       else if (write && !(await this.#admits(connection, write, deadline))) throw errUnsafeRetry;
       outcome = await this.#send(connection, method, frame, options, deadline, write?.key);
     } catch (error) {
