@@ -30,14 +30,23 @@ service_variables() {
   done <<<"${files:-$1}"
 }
 
-# Exports the service's flags as the variables that they override. A flag whose value is itself a variable is skipped.
+# Prints the words of the service's command, one on each line. 'systemctl show' would drop their quotes.
+command_words() {
+  local command
+  command=$(systemctl cat etcd | sed '/^[[:space:]]*[#;]/d' | sed -e :a -e '/\\$/{N; s/\\\n/ /; ba' -e '}' | sed -n 's/^ExecStart=//p' | tail -n 1) || true
+  xargs -r printf '%s\n' <<<"${command/\$DAEMON_ARGS/"${DAEMON_ARGS:-}"}" || true
+} 2>/dev/null
+
+# Exports the service's flags as the variables that they override. A value with a variable or a specifier is skipped.
 export_flags() {
-  local flag
-  while read -r flag; do
-    [[ $flag != *'$'* && $flag =~ ^([a-z-]+)([=\ ]+(.*))?$ ]] || continue
-    export "ETCD_$(tr a-z- A-Z_ <<<"${BASH_REMATCH[1]}")=${BASH_REMATCH[3]:-true}"
-  done < <(unit_property ExecStart | sed -n 's/.*argv\[\]=\([^;]*\);.*/\1/p' | sed 's/ [$][A-Z_]* *$//' |
-    { cat && echo " ${DAEMON_ARGS:-}"; } | tr -d "\"'" | awk '{ n = split($0, flags, / --?/); for (i = 2; i <= n; i++) if (flags[i] !~ /= *$/) print flags[i] }')
+  local word argv=() i name value
+  while IFS= read -r word; do argv+=("$word"); done <<<"$(command_words)"
+  for ((i = 1; i < ${#argv[@]}; i++)); do
+    [[ ${argv[i]} =~ ^--?([a-z][a-z-]+)(=(.*))?$ ]] || continue
+    name=${BASH_REMATCH[1]} value=${BASH_REMATCH[3]}
+    [ -n "${BASH_REMATCH[2]}" ] || case ${argv[i + 1]:--} in -*) value=true ;; *) value=${argv[i + 1]} ;; esac
+    [[ $value == *[$%]* ]] || export "ETCD_$(tr a-z- A-Z_ <<<"$name")=$value"
+  done
 }
 
 # Exports the member's settings, which include the archive's credentials. Their files are not shell scripts.

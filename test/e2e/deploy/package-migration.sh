@@ -116,7 +116,7 @@ check_recovery_script() (
       case $* in
         *=EnvironmentFiles*) directive EnvironmentFile | sed 's/^-//; s/$/ (ignore_errors=yes)/' ;;
         *=Environment*) directive Environment | xargs ;;
-        *=ExecStart*) echo "{ path=/usr/bin/etcd ; argv[]=$(directive ExecStart) ; ignore_errors=no }" ;;
+        cat*) echo "ExecStart=$(directive ExecStart)" ;;
         *=WorkingDirectory*) directive WorkingDirectory | tail -n 1 ;;
       esac
     }
