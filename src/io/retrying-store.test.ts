@@ -10,9 +10,9 @@ import { pause } from "./timers.ts";
 const BYTES = new Uint8Array([1, 2, 3, 4]);
 const never = () => new Promise(() => {});
 
-function setUp(backend) {
+function setUp(backend, onTransientError) {
   const clock = new SimClock(0);
-  const store = new RetryingStore(backend, clock, new SeededRandom(1));
+  const store = new RetryingStore(backend, clock, new SeededRandom(1), onTransientError);
   /** Runs the clock until the call settles, and returns its result or error. */
   const settle = async (call) => {
     const outcome = [];
@@ -216,3 +216,15 @@ test("a member's file system times out only once no system call returns", async 
   const error = await settle(store.create("a", BYTES));
   expect([error.code, clock.monotonicMs()]).toEqual(["Timeout", 55_000]);
 });
+
+test.each([1, 2])(
+  "of %d failures of one request, all but the first are reported",
+  async (count) => {
+    const inner = new FaultStore();
+    let reported = 0;
+    const { store, settle } = setUp(inner, () => reported++);
+    failWith(inner, ...Array(count).fill("refused"));
+    await settle(store.read("a"));
+    expect(reported).toBe(count - 1);
+  },
+);

@@ -275,7 +275,8 @@ class RetriedRequest<Result> {
       return;
     }
     const link = this.#link;
-    link.onTransientError?.();
+    // Stores fail single requests routinely, so only a repeated failure is reported.
+    if (this.#failedAfterMs !== null) link.onTransientError?.();
     this.#lastError = error;
     if (error.status !== 0) link.hasResponded = true;
     if (error.retryMs > this.#retryMs) {

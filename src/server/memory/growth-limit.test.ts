@@ -109,3 +109,12 @@ test("a store is full for as long as its load nearly fills the group", () => {
   };
   expect([50, 85, 90, 85].map(isFullAt)).toEqual([false, false, true, false]);
 });
+
+test.each([
+  [1, false],
+  [40, true],
+])("beside a large program, the bursts of a store of %d MiB wait: %p", (store, waits) => {
+  const { guard, accepts } = container(512, 426 - store, store);
+  accepts();
+  expect(guard.growth.pendingBytesMax < 3 * MIB).toBe(waits);
+});

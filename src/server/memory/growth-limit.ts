@@ -56,17 +56,17 @@ export class GrowthLimit {
     );
     this.isExceeded = storeBytes > baseBytes + this.allowanceBytes;
     const roomBytes = marks.limitBytes - ownBytes;
+    const isSmall = storeBytes <= 2 * this.allowanceBytes;
     // Overwrites never use up the allowance, but their load can still fill the group.
     this.isExceeded ||=
-      ownBytes > storeBytes + IDLE_BYTES_MAX &&
-      roomBytes < STREAM_ROOM_BYTES &&
-      storeBytes > 2 * this.allowanceBytes;
+      ownBytes > storeBytes + IDLE_BYTES_MAX && roomBytes < STREAM_ROOM_BYTES && !isSmall;
     const isTight = this.isExceeded && roomBytes < STREAM_ROOM_BYTES;
     const smallBytes = roomBytes < SMALL_ROOM_BYTES ? 0 : SMALL_WRITE_BYTES;
     this.overwriteBytesMax = isTight ? smallBytes : Number.POSITIVE_INFINITY;
     this.isOutrun ||= isTight;
-    this.pendingBytesMax = hasRoom
-      ? Number.POSITIVE_INFINITY
-      : Math.max(0, roomBytes) / WRITE_COPIES;
+    this.pendingBytesMax =
+      hasRoom || (isSmall && !this.isExceeded)
+        ? Number.POSITIVE_INFINITY
+        : Math.max(0, roomBytes) / WRITE_COPIES;
   }
 }

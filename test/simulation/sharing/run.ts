@@ -58,14 +58,17 @@ class Operator {
     const name = `${isShared ? "p" : "owner"}${this.#programs.length}`;
     this.stage.announce(isShared ? "start" : "exclusive start", name);
     this.history.hasHadOwner ||= !isShared;
-    this.#programs.push(new Program(this.stage, this.bucket, name, { isShared, flags: this.flags }));
+    this.#programs.push(
+      new Program(this.stage, this.bucket, name, { isShared, flags: this.flags }),
+    );
     return this.#programs.at(-1);
   }
 
   #start(isShared = true) {
     const { random, history } = this;
     const program = this.#create(isShared);
-    if (isShared && random.chance(0.4)) program.process.jumpWall(between(random, -HOUR_MS, HOUR_MS));
+    if (isShared && random.chance(0.4))
+      program.process.jumpWall(between(random, -HOUR_MS, HOUR_MS));
     if (isShared && random.chance(0.3)) this.#watches.set(program, history.watch(program));
     void this.#repeat(program, () => history.read(program));
     if (isShared && random.chance(0.25)) return;
