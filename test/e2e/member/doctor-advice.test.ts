@@ -135,6 +135,25 @@ long.test.concurrent("members that are missing, learning, moved or lost", async 
   await operator.fix(/has lost quorum/, "cairn util recover-quorum", { DIR: first.dataDirectory });
 });
 
+long
+  .needs("linux")
+  .test.concurrent("a member that missed the leader's move to another host", async () => {
+    // An election would end the problem.
+    await using cluster = await start(3, undefined, { electionMs: 5000 });
+    const leader = await cluster.leader();
+    const [absent] = cluster.othersOf(leader);
+    const operator = new Operator(cluster, leader);
+    const id = BigInt((await leader.status()).memberId).toString(16);
+    const update = (url) => operator.do(`cairn ctl member update ${id} --peer-urls=${url}`);
+    await update(`http://127.0.0.2:${leader.place.peerPort}`);
+    await cluster.settle();
+    await absent.terminate();
+    await update(leader.advertisedPeerUrl);
+    cluster.restart(absent);
+    await operator.fix(/missed the change of the peer URL/, "cairn ctl move-leader");
+    await cluster.waitHealthy();
+  });
+
 long.test.concurrent("the size of a self-managed cluster", async () => {
   await using cluster = await start(1, () => ["--self-managed"]);
   const operator = new Operator(cluster);
