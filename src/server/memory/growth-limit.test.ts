@@ -74,8 +74,8 @@ test("the neighbors of a server do not limit it", () => {
 });
 
 test.each([
-  [175, 10],
-  [20, 160],
+  [160, 10],
+  [20, 150],
 ])(
   "beside a program of %d MiB, a restored store of %d MiB can be used but not grown",
   (...sizes) => {
@@ -85,11 +85,12 @@ test.each([
       null,
       null,
     ]);
-    current.program = 256 - 40 - current.store - 15;
+    // This is enough for the idle member, but not for a stream of large writes.
+    current.program = 256 - 40 - current.store - 30;
     accepts();
     expect(guard.refuseWrite(CALL, MIB, false)).toMatchObject({ code: 8 });
     expect(guard.refuseWrite(CALL, 100, false)).toBeNull();
-    current.program += 13;
+    current.program += 28;
     accepts();
     expect(guard.refuseWrite(CALL, 100, false)).toMatchObject({ code: 8 });
   },

@@ -60,10 +60,10 @@ export class GrowthLimit {
     // Overwrites never use up the allowance, but their load can still fill the group.
     this.isExceeded ||=
       ownBytes > storeBytes + IDLE_BYTES_MAX && roomBytes < STREAM_ROOM_BYTES && !isSmall;
-    const isTight = this.isExceeded && roomBytes < STREAM_ROOM_BYTES;
+    // An idle member reaches its loaded size faster than it is measured, so that size decides.
+    const isTight = this.isExceeded && freeBytes < STREAM_ROOM_BYTES;
     const smallBytes = roomBytes < SMALL_ROOM_BYTES ? 0 : SMALL_WRITE_BYTES;
     this.overwriteBytesMax = isTight ? smallBytes : Number.POSITIVE_INFINITY;
-    this.isOutrun ||= isTight;
     this.pendingBytesMax =
       hasRoom || (isSmall && !this.isExceeded)
         ? Number.POSITIVE_INFINITY

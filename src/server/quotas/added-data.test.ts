@@ -32,7 +32,7 @@ test("a full store of open accepts an overwrite, which waits for an upload and f
     isInMemory: true,
     sharesMemory: true,
     memoryLimitBytes: 128 << 20,
-    memory: { residentBytes: () => 40 << 20, group, collect() {} },
+    memory: { residentBytes: () => 73 << 20, group, collect() {} },
   }).start();
   const { store, storage } = world.member.state;
   expect(errorOf(world, world.put("old"))).toBeNull();

@@ -12,7 +12,7 @@ test.each([
   ["of 50 MB beside a program on Bun", { runtime: "bun", share: 0.3, size: 0.6 }],
   [
     "that is too large to grow beside a program on Node",
-    { runtime: "node", share: 0.4, size: 0.9 },
+    { runtime: "node", share: 0.4, size: 0.8 },
   ],
 ])(
   "a store %s stays usable in 256 MiB",
