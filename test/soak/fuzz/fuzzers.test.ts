@@ -10,7 +10,9 @@ test("every fuzzer's file is there and reads the variable that makes it longer",
     const path = join(repositoryDirectory, file);
     expect({ name, exists: existsSync(path) }).toEqual({ name, exists: true });
     for (const variable of Object.keys(environment?.(1) ?? {})) {
-      expect(readFileSync(path, "utf8")).toContain(variable);
+      // The marks of long tests read CAIRN_SHARE.
+      const reader = variable === "CAIRN_SHARE" ? "support/marks.ts" : variable;
+      expect(readFileSync(path, "utf8")).toContain(reader);
     }
   }
 });
