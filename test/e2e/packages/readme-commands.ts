@@ -47,7 +47,9 @@ export async function followReadme(work: string, clone: string): Promise<void> {
         continue;
       }
       for (const line of block.split("\n")) {
-        const alternative = new RegExp(`# or \`(${manager} [^\`]*)\``).exec(line)?.[1];
+        const alternative = new RegExp(`write \`(${manager} [^\`]*)\` for \`${line}\``).exec(
+          section,
+        )?.[1];
         type(alternative ?? line.replace(START, ""));
       }
     }
