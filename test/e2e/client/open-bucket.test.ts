@@ -174,11 +174,14 @@ long.describe("open on a bucket", () => {
     await createStore();
     await using kv = await open(location);
     const end = new AbortController();
+    let failures = 0;
     intercept = (kind) => {
       if (kind !== "LIST") return;
-      // The retry would wait for minutes, because the bucket responds to everything else.
-      holdTakeover();
-      end.abort();
+      // One failure is no outage. The last retry would wait for minutes, as the bucket responds to everything else.
+      if (++failures === 5) {
+        holdTakeover();
+        end.abort();
+      }
       return new Response("", { status: 503 });
     };
     await failureOf(kv.get("a", { signal: end.signal }));

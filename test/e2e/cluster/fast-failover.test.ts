@@ -93,6 +93,9 @@ for (const size of [3, 5]) {
 long.test.concurrent("restarting proxies and a bad link do not depose the leader", async () => {
   await using cluster = create(3, true);
   const { leader, followers, term } = await start(cluster);
+  // A call-back would bridge the first outage, and a port that is known to be closed causes no report.
+  for (const { name } of cluster.members)
+    cluster.links.set("outside", name, { blocksCallBacks: true });
   /** Stops the proxies in front of these members, and restarts them in this order. */
   const restartProxies = async (members, outage: () => Promise<unknown>) => {
     for (const member of members) cluster.stopProxy(member);
