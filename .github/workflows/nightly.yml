@@ -25,7 +25,6 @@ jobs:
           - .ci/delay-archive && npm test -- --phase=processes
           - npm run sim -- --seeds 5000 --seed "$CAIRN_SEED"
           - npx bun test/simulation/archive/main.ts --seeds 10000 --seed "$CAIRN_SEED"
-          - npx bun test/simulation/sharing/main.ts --seeds 3000 --seed "$CAIRN_SEED"
           - npm run sim:managed -- --seeds 5000 --seed "$CAIRN_SEED"
           - npm run sim:lifecycle -- --seeds 10000 --seed "$CAIRN_SEED"
           - npm run sim:disk -- --seeds 10000 --seed "$CAIRN_SEED"

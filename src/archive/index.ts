@@ -24,7 +24,7 @@ export {
 } from "./format/archive-problem.ts";
 export { EncryptedStore } from "./format/encrypted-store.ts";
 export type { ObjectTools } from "./format/envelope.ts";
-export { type EntryIdentity, type Mark, SHARED, WriterState } from "./format/log-object.ts";
+export { type EntryIdentity, type Mark, WriterState } from "./format/log-object.ts";
 export { clusterOf } from "./format/names.ts";
 export { promoteTimeline, safeRevision } from "./promotion/promote.ts";
 export { rollBack } from "./promotion/rollback.ts";
@@ -39,8 +39,6 @@ export {
 export { verifyRecords, verifyTimeline } from "./restore/verify.ts";
 export { removeImage } from "./retention/images.ts";
 export { pruneTimeline, pruneTimelines } from "./retention/prune-archive.ts";
-export { replacedStoreText } from "./shared/log-follower.ts";
-export { checkSharable, SharedLog } from "./shared/shared-log.ts";
 export {
   type BegunEpoch,
   beginCluster,

@@ -16,9 +16,9 @@ export const MEMBER_SCRIPT_KEY = `cairn-kv.member-script.${CAIRN_VERSION}`;
 /**
  * How a program runs its member: with `startMember` or `startCluster` at a fixed address ("started"), with
  * `startMember` on a free port ("private"), with `open` for itself ("opened"), or with `open` together with other
- * programs ("shared"). A "joined" member is one of several on a shared bucket.
+ * programs ("shared").
  */
-export type Embedding = "started" | "private" | "opened" | "shared" | "joined";
+export type Embedding = "started" | "private" | "opened" | "shared";
 
 /** Environment variable that passes the `Embedding` to a member's process. */
 export const EMBEDDING_VARIABLE = "CAIRN_EMBEDDING";
@@ -59,9 +59,6 @@ export const RETRYING_REQUEST = "a request to the bucket has failed; retrying";
 
 /** Part of the error with which a member of `open` exits if a later start may succeed. */
 export const BUCKET_UNAVAILABLE = "the bucket is unavailable";
-
-/** A sharing member logs this with the field `store`. Its successors get that as the value of `RESTART_VARIABLE`. */
-export const JOINED_STORE = "joined the shared store";
 
 /** Part of the error that calls get while an opened directory is missing. */
 export const STORE_MISSING = "was removed or moved while it was open";

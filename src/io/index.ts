@@ -38,7 +38,6 @@ export {
   availableMemoryBytes,
   freeMemoryBytes,
   type GroupMemory,
-  hasFreeMemory,
   type ProcessMemory,
 } from "./process-memory.ts";
 export type { Random } from "./random.ts";

@@ -6,21 +6,16 @@
 export interface ObjectStore {
   /** Address without credentials, for messages. */
   readonly url: string;
-  /** Stores an object unless the name is taken. Returns false if it is. `isContended` says that this is likely. */
-  create(name: string, bytes: Uint8Array, isContended?: boolean): Promise<boolean>;
+  /** Stores an object unless the name is taken. Returns false if it is. */
+  create(name: string, bytes: Uint8Array): Promise<boolean>;
   /** Returns null if there is no such object. */
   read(name: string): Promise<Uint8Array | null>;
-  /**
-   * Returns the objects whose names begin with `prefix`, in byte order of their names. A store may leave out the names
-   * up to `after`.
-   */
-  list(prefix: string, after?: string): Promise<StoredObject[]>;
+  /** Returns the objects whose names begin with `prefix`, in byte order of their names. */
+  list(prefix: string): Promise<StoredObject[]>;
   /** Removes an object. Succeeds if there is none. */
   remove(name: string): Promise<void>;
   /** Returns the cause and the remedy if the latest write has revealed a store whose conditions are not atomic. */
   knownDefect?(): string | null;
-  /** Returns the time in the response to the latest request, rounded down to seconds, or 0 if none had a date. */
-  latestDateMs?(): number;
 }
 
 export interface StoredObject {
@@ -32,9 +27,9 @@ export interface StoredObject {
 
 /**
  * A store that makes one attempt per call and has no timeout. RetryingStore turns it into an
- * ObjectStore.
+ * ObjectStore. Every ObjectStore is also a StoreBackend whose listings have a single page.
  */
-export interface StoreBackend extends Pick<ObjectStore, "knownDefect" | "latestDateMs"> {
+export interface StoreBackend extends Pick<ObjectStore, "knownDefect"> {
   readonly url: string;
   /** Set for a file system, whose calls cannot be aborted and do not get lost. */
   readonly isLocal?: boolean;
@@ -43,12 +38,7 @@ export interface StoreBackend extends Pick<ObjectStore, "knownDefect" | "latestD
   create(name: string, bytes: Uint8Array, attempt: StoreAttempt): Promise<boolean>;
   read(name: string, attempt: StoreAttempt): Promise<Uint8Array | null>;
   /** Returns the page that `token` names, or the first page if it is empty. */
-  list(
-    prefix: string,
-    attempt: StoreAttempt,
-    token: string,
-    after?: string,
-  ): Promise<ListPage | StoredObject[]>;
+  list(prefix: string, attempt: StoreAttempt, token: string): Promise<ListPage | StoredObject[]>;
   remove(name: string, attempt: StoreAttempt): Promise<void>;
 }
 

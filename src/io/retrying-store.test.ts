@@ -46,15 +46,6 @@ test("every operation is retried, from the first request on", async () => {
   expect(clock.pendingCount).toBe(0);
 });
 
-test("only a contended write reads its name after it was throttled", async () => {
-  const error = new ObjectStoreError("429", { status: 429, isTransient: true });
-  const read = async (name) => (name === "taken" ? BYTES : null);
-  const { store, settle } = setUp({ create: () => Promise.reject(error), read });
-  expect(await settle(store.create("taken", BYTES, true))).toBe(false);
-  expect(await settle(store.create("free", BYTES, true))).toBe(error);
-  expect(await settle(store.create("taken", BYTES))).toBe(error);
-});
-
 test.each([
   ["a permanent error", { status: 403 }, 0, 0],
   ["an unreachable address", { code: UNREACHABLE, isTransient: true }, 300, 1000],

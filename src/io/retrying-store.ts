@@ -74,18 +74,11 @@ export class RetryingStore implements ObjectStore {
    * object, so identical content counts as success. Callers that must tell their own object from an
    * identical one of somebody else have to make its content unique.
    */
-  async create(name: string, bytes: Uint8Array, isContended: boolean = false): Promise<boolean> {
+  async create(name: string, bytes: Uint8Array): Promise<boolean> {
     let attempts = 0;
     const isCreated = await this.#request("write", name, bytes.length, (attempt) => {
       attempts++;
-      const created = this.#backend.create(name, bytes, attempt);
-      if (!isContended) return created;
-      return created.catch(async (error: unknown) => {
-        // Some stores throttle the loser of a race for a name, instead of telling it that it has lost.
-        const mayHaveLost = error instanceof ObjectStoreError && error.status === 429;
-        if (mayHaveLost && (await this.#backend.read(name, attempt)) !== null) return false;
-        throw error;
-      });
+      return this.#backend.create(name, bytes, attempt);
     }).catch(async (error: unknown) => {
       // A store may check its retention lock, or the permission to overwrite, before the condition.
       const isDenied =
@@ -103,7 +96,7 @@ export class RetryingStore implements ObjectStore {
   }
 
   /** Each page is a request of its own, so an error does not restart a long listing. */
-  async list(prefix: string, after?: string): Promise<StoredObject[]> {
+  async list(prefix: string): Promise<StoredObject[]> {
     const objects: StoredObject[] = [];
     const probe: Send<unknown> = (attempt) => this.#backend.read(PROBE_NAME, attempt);
     let token = "";
@@ -113,7 +106,7 @@ export class RetryingStore implements ObjectStore {
         "list",
         prefix,
         0,
-        (attempt) => this.#backend.list(prefix, attempt, current, after),
+        (attempt) => this.#backend.list(prefix, attempt, current),
         this.#link.isLocal ? undefined : probe,
       );
       if (Array.isArray(page)) return page;
@@ -131,10 +124,6 @@ export class RetryingStore implements ObjectStore {
 
   remove(name: string): Promise<void> {
     return this.#request("remove", name, 0, (attempt) => this.#backend.remove(name, attempt));
-  }
-
-  latestDateMs(): number {
-    return this.#backend.latestDateMs?.() ?? 0;
   }
 
   knownDefect(): string | null {

@@ -5,23 +5,16 @@ import type { Config } from "./settings/flag-table.ts";
 
 /** The decisions that `server` and `storage` receive. `MemberOptions` describes them. */
 type LowerDecision =
-  | "awaitsWatchers"
-  | "sharesMemory"
-  | "keepsFilesSmall"
-  | "warnsOfHistory"
-  | "limitsLockWait"
-  | "sharesLog";
+  "awaitsWatchers" | "sharesMemory" | "keepsFilesSmall" | "warnsOfHistory" | "limitsLockWait";
 
 export interface Policy {
   /** Whether somebody would fix the cause of a stuck start. Otherwise, the start fails and tells the program why. */
   readonly hasOperator: boolean;
   /** Whether the member may begin a second timeline beside unrelated data, which only an operator would promote. */
   readonly mayFork: boolean;
-  /** Whether an empty archive means a new store, rather than the loss of one that the program has used. */
-  readonly mayFound: boolean;
   /** Whether requests from web pages that --cors excludes are rejected, instead of only lacking the CORS headers. */
   readonly rejectsForeignPages: boolean;
-  /** Whether a start counts the time since the stop against leases. A shared log dates its leases itself. */
+  /** Whether no client waits for a stopped member, so that this time counts against leases. */
   readonly leasesRunWhileStopped: boolean;
   /** Whether each run is recorded, so that a program can tell whether its directory was replaced. */
   readonly recordsRuns: boolean;
@@ -44,15 +37,13 @@ export function policyOf(
 ): Policy {
   const { "in-memory": isInMemory, "archive-sync": isSynced } = config;
   const isServer = embedding === undefined;
-  const sharesLog = embedding === "joined";
-  const isOpened = embedding === "opened" || embedding === "shared" || sharesLog;
+  const isOpened = embedding === "opened" || embedding === "shared";
   const endsWithClients = isOpened || embedding === "private";
   return {
     hasOperator: isServer,
     mayFork: isServer,
-    mayFound: !(sharesLog && isRestart === true),
     rejectsForeignPages: !isServer,
-    leasesRunWhileStopped: endsWithClients && !sharesLog,
+    leasesRunWhileStopped: endsWithClients,
     recordsRuns: isOpened && !isInMemory,
     isSynced,
     archiveIsOnlyCopy: config.archive !== "" && (isSynced || isInMemory),
@@ -65,7 +56,6 @@ export function policyOf(
       keepsFilesSmall: isOpened && !isInMemory,
       warnsOfHistory: isOpened,
       limitsLockWait: isOpened,
-      sharesLog,
     },
   };
 }

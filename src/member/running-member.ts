@@ -73,8 +73,6 @@ export interface MemberHost {
   readonly firstCall?: (() => Promise<void>) | undefined;
   /** Whether the program has outlived an earlier member. */
   readonly isRestart?: boolean;
-  /** The shared store that the program has used, as `TIMELINE/CREATOR`. Each member checks and updates it. */
-  readonly joined?: { store: string };
   /** See `MemberOptions`. */
   readonly pendingHistoryMs?: number;
   /** Is told of the lock of the data directory and of the writes to it. Absent for a member in memory. */

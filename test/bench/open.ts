@@ -1,14 +1,10 @@
-/**
- * `npm run bench:open` measures a Node script that opens a directory with 1,000 keys and reads one, until its exit. It
- * then measures buckets. An argument sets the seconds for which eight programs make one write a second.
- */
+/** `npm run bench:open` measures a Node script that opens a directory with 1,000 keys and reads one, until its exit. */
 import assert from "node:assert/strict";
 import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { open } from "../../src/client/embed/main.ts";
 import { until } from "../support/until.ts";
 import { createProject, membersOf, startProgram } from "../support/user-project.ts";
-import { measureBuckets } from "./open-bucket.ts";
 
 const RUNS = 11;
 const project = await createProject();
@@ -40,7 +36,6 @@ try {
   await kv.close();
   await measure("member stopped (goal 300 ms)", readKey, untilStopped);
   await untilStopped();
-  await measureBuckets(project, Number(process.argv[2] ?? 30));
 } finally {
   rmSync(project, { recursive: true });
 }

@@ -234,9 +234,9 @@ export const guards: readonly Incident[] = [
     edits: [
       {
         file: "archive/timeline/timeline-end.ts",
-        from: "if (!(await archive.store.create(file.name, bytes))) return null;",
-        to: `await archive.store.remove(file.name);
-  await archive.store.create(file.name, bytes);`,
+        from: "if (!(await archive.store.create(name, bytes))) return null;",
+        to: `await archive.store.remove(name);
+  await archive.store.create(name, bytes);`,
       },
     ],
   },

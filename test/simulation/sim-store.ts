@@ -39,7 +39,6 @@ export class SimStore {
   fateOf: (process: SimProcess, request: string) => RequestFate = () => NO_FAULT;
   readonly #world: SimWorld;
   readonly #random: SeededRandom;
-  readonly #datesMs = new WeakMap<SimProcess, number>();
 
   constructor(world: SimWorld, quality: StoreQuality) {
     this.#world = world;
@@ -52,7 +51,6 @@ export class SimStore {
     const { inner } = this;
     return {
       url: inner.url,
-      latestDateMs: () => this.#datesMs.get(process) ?? 0,
       create: (name, bytes) =>
         this.#call(process, `create ${name}`, () => inner.create(name, bytes)),
       read: (name) =>
@@ -61,12 +59,7 @@ export class SimStore {
           const isHalved = this.#random.chance(this.quality.halved);
           return isHalved && bytes !== null ? bytes.slice(0, bytes.length >> 1) : bytes;
         }),
-      list: (prefix, _attempt, _token, after = "") =>
-        this.#call(process, `list ${prefix}`, () =>
-          after === ""
-            ? inner.list(prefix)
-            : inner.list(prefix).then((all) => all.filter(({ name }) => name > after)),
-        ),
+      list: (prefix) => this.#call(process, `list ${prefix}`, () => inner.list(prefix)),
       remove: (name) => this.#call(process, `remove ${name}`, () => inner.remove(name)),
     };
   }
@@ -93,13 +86,8 @@ export class SimStore {
         const isLost = this.#random.chance(this.quality.answerLost);
         void run().then((result) => {
           if (outcome === "unanswered") return;
-          const dateMs = 1_700_000_000_000 + Math.floor(this.#world.nowMs / 1000) * 1000;
-          const respond = (): void => {
-            this.#datesMs.set(process, Math.max(dateMs, this.#datesMs.get(process) ?? 0));
-            resolve(result);
-          };
           if (isLost) fail(TIMEOUT_MS, "no answer in time");
-          else answer(this.#delayMs(), respond);
+          else answer(this.#delayMs(), () => resolve(result));
         });
       });
     });

@@ -66,15 +66,15 @@ export class EncryptedStore implements ObjectStore {
     return (await this.#keys?.reload?.()) ?? true;
   }
 
-  async create(name: string, bytes: Uint8Array, isContended?: boolean): Promise<boolean> {
+  async create(name: string, bytes: Uint8Array): Promise<boolean> {
     // Data that was read from encrypted objects is never stored in the clear.
     const isPlain = this.#chosenKey === null && !(this.#hasDecrypted && name.includes("/part/"));
-    if (this.#keys === null || isPlain) return this.#store.create(name, bytes, isContended);
+    if (this.#keys === null || isPlain) return this.#store.create(name, bytes);
     const key = this.#chosenKey ?? (await this.#keys.newest());
     const body = [utf8(key.id), ...(await key.encrypt(bytes, utf8(name)))];
     const { encrypted } = FormatVersion;
     const object = await withHeader(this.#tools, encrypted, ObjectKind.encrypted, body);
-    return this.#store.create(name, object.bytes, isContended);
+    return this.#store.create(name, object.bytes);
   }
 
   /** Throws ArchiveProblem, MissingKey, ObjectStoreError. */
@@ -86,16 +86,12 @@ export class EncryptedStore implements ObjectStore {
     return bytes;
   }
 
-  list(prefix: string, after?: string): Promise<StoredObject[]> {
-    return this.#store.list(prefix, after);
+  list(prefix: string): Promise<StoredObject[]> {
+    return this.#store.list(prefix);
   }
 
   remove(name: string): Promise<void> {
     return this.#store.remove(name);
-  }
-
-  latestDateMs(): number {
-    return this.#store.latestDateMs?.() ?? 0;
   }
 
   knownDefect(): string | null {

@@ -61,21 +61,6 @@ export interface Takeover {
   readonly isPromotion: boolean;
 }
 
-/** Begins the ID of a sharing instance, and is the token of its takeovers, after which nobody owns the log. */
-export const SHARED = "shared";
-/** Must be raised before a sharing program writes a command or relies on a rule that earlier ones do not know. */
-export const SHARING_VERSION = 1;
-
-/** Marks an object after which any sharing program may append. Earlier releases ignore it. */
-export interface Sharing {
-  readonly version: number;
-  /** Number and time of the object whose writer has last begun an audit. */
-  readonly auditNumber: number;
-  readonly auditMs: number;
-  /** Time of the grant or latest renewal of each lease without a deadline, by the store's clock. */
-  readonly renewals: ReadonlyMap<bigint, number>;
-}
-
 export interface LogObject {
   readonly number: number;
   /** Number of the object with the newest takeover; 0 if there was none. */
@@ -99,7 +84,6 @@ export interface LogObject {
   readonly state: number;
   /** Last entry of the writer's term that is known to have changed a key for a client; 0 or absent if there is none. */
   readonly writeIndex?: number;
-  readonly sharing?: Sharing | undefined;
 }
 
 type Row = readonly CborValue[];
@@ -144,7 +128,6 @@ export function* encodeLogObject(object: LogObject): Steps<Uint8Array> {
     object.leaseMs,
     object.state,
     object.writeIndex ?? 0,
-    ...(object.sharing === undefined ? [] : [sharingRow(object.sharing)]),
   ]);
 }
 
@@ -180,7 +163,6 @@ export function* decodeLogObject(name: string, content: Uint8Array): Steps<LogOb
       leaseMs,
       state,
       writeIndex: (row[15] as number | undefined) ?? 0,
-      sharing: row[16] ? readSharing(row[16] as Row) : undefined,
       last: { index, term, digest },
       marks: decodedMarks,
       entries: yield* unpackEntries(index, terms, kinds, lengths, data),
@@ -189,17 +171,6 @@ export function* decodeLogObject(name: string, content: Uint8Array): Steps<LogOb
     if (!(error instanceof CborError || error instanceof TypeError)) throw error;
     throw new ArchiveProblem(`${name} is corrupt: ${error.message}`);
   }
-}
-
-function sharingRow({ version, auditNumber, auditMs, renewals }: Sharing): CborValue[] {
-  const rows = Array.from(renewals, ([id, timeMs]) => [BigInt.asUintN(64, id), timeMs]);
-  return [version, auditNumber, auditMs, rows];
-}
-
-function readSharing(row: Row): Sharing {
-  const [version, auditNumber, auditMs, rows] = row as [number, number, number, [bigint, number][]];
-  const renewals = new Map(rows.map(([id, timeMs]) => [BigInt.asIntN(64, BigInt(id)), timeMs]));
-  return { version, auditNumber, auditMs, renewals };
 }
 
 function readMark(row: Row): Mark {

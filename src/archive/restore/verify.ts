@@ -2,7 +2,7 @@
 
 import { crc32 } from "../../base/crc32.ts";
 import { NewerFormat } from "../../base/newer-format.ts";
-import { paced, type StoredObject } from "../../io/index.ts";
+import type { StoredObject } from "../../io/index.ts";
 import { restoreRequestOf } from "../../state/machine/index.ts";
 import { promotedTimelines } from "../catalog/catalog.ts";
 import { decodeSwitchObject, describeInterruptedSwitch } from "../catalog/current-timeline.ts";
@@ -12,7 +12,6 @@ import type { ArchiveFiles, ReadLogObject } from "../format/archive-files.ts";
 import { ArchiveProblem, damageOf, MissingKey, MissingMoment } from "../format/archive-problem.ts";
 import { ObjectKind, openObjects } from "../format/envelope.ts";
 import { readImage } from "../format/images.ts";
-import { decodeLogObject, SHARED } from "../format/log-object.ts";
 import type { Base, StoredFile } from "../format/manifests.ts";
 import {
   CURRENT,
@@ -21,7 +20,6 @@ import {
   imagePartName,
   imagePrefix,
   type LogFile,
-  logName,
   partName,
   timelineObject,
   timelinesOf,
@@ -287,13 +285,10 @@ class Verification {
         const bytes = await store.read(name);
         if (bytes === null) return;
         let number = first;
-        for await (const { kind, digest, content } of openObjects(tools, name, bytes)) {
+        for await (const { kind, digest } of openObjects(tools, name, bytes)) {
           if (kind !== wanted) throw new ArchiveProblem(`${name} is corrupt: unexpected content`);
           const used = this.#checksums.get(number++);
           if (used === undefined || used === crc32(digest)) continue;
-          // A sharing program has created a freed name again, and has died before it noticed. Restores ignore that.
-          const { instance } = await paced(tools, decodeLogObject(name, content));
-          if (instance.startsWith(SHARED) && name === logName(this.#timeline, first)) continue;
           throw new ArchiveProblem(
             `${name} conflicts with the rest of the archived log; another archive may have been copied over this one`,
           );

@@ -14,7 +14,6 @@ import { timelineOf, wholeBase } from "../timeline/find-moment.ts";
 import { hasAllParts } from "../timeline/restorability.ts";
 import { readStoreTime } from "../timeline/store-time.ts";
 import { surveyTimeline } from "../timeline/survey.ts";
-import { firstKeptNumber, withoutTrustedNames } from "./freed-names.ts";
 import { pruneImages } from "./images.ts";
 import { type RejectionListener, removeRedundant, removeTimelines } from "./removal.ts";
 import { outdated, replacedTimelines } from "./retention.ts";
@@ -69,9 +68,7 @@ export class Pruner {
     let lockedIndex = Number.POSITIVE_INFINITY;
     for (const oldest of candidates) {
       if (oldest.mark.index > lockedIndex) continue;
-      const all = outdated(listing, bases, oldest);
-      const firstKept = firstKeptNumber(listing, this.#storeNowMs!);
-      const old = { ...all, logs: await withoutTrustedNames(archive, all.logs, firstKept) };
+      const old = outdated(listing, bases, oldest);
       const removed = await removeRedundant(archive, timeline, listing, old, (error, object) => {
         lockedIndex = listing.bases.find(({ name }) => name === object.name)?.index ?? 0;
         this.#onRejected(error, object);

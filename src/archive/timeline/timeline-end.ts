@@ -127,19 +127,7 @@ async function lastObject(
 
 export function endAfter(timeline: string, object: ReadLogObject): Position {
   const { number, digest, last, epoch, isComplete, takeover, wallMs, leaseMs, state } = object;
-  return {
-    timeline,
-    number,
-    digest,
-    last,
-    epoch,
-    isComplete,
-    takeover,
-    wallMs,
-    leaseMs,
-    state,
-    sharing: object.sharing,
-  };
+  return { timeline, number, digest, last, epoch, isComplete, takeover, wallMs, leaseMs, state };
 }
 
 export interface Appended {
@@ -150,26 +138,9 @@ export interface Appended {
 /** Creates the next object. Returns null if another object has its number. */
 export async function appendObject(
   archive: ArchiveFiles,
-  position: Position,
-  next: Omit<LogObject, "number" | "previousDigest">,
-): Promise<Appended | null> {
-  const { object, file, bytes } = await sealNext(archive, position, next);
-  if (!(await archive.store.create(file.name, bytes))) return null;
-  return { end: endAfter(position.timeline, object), file };
-}
-
-export interface SealedObject {
-  readonly object: ReadLogObject;
-  readonly file: LogFile;
-  readonly bytes: Uint8Array;
-}
-
-/** Encodes the object after a position, without storing it. */
-export async function sealNext(
-  archive: ArchiveFiles,
   { timeline, number: previous, digest: previousDigest }: Position,
   next: Omit<LogObject, "number" | "previousDigest">,
-): Promise<SealedObject> {
+): Promise<Appended | null> {
   const number = previous + 1;
   const object = { ...next, number, previousDigest };
   const content = await paced(archive.tools, encodeLogObject(object));
@@ -178,6 +149,7 @@ export async function sealNext(
   const version = successor < timeline ? FormatVersion.copy : FormatVersion.plain;
   const { bytes, digest } = await sealObject(archive.tools, ObjectKind.log, content, version);
   const name = logName(timeline, number);
+  if (!(await archive.store.create(name, bytes))) return null;
   const file = { name, first: number, last: number, bytes: bytes.length, modifiedMs: 0 };
-  return { object: { ...object, digest }, file, bytes };
+  return { end: endAfter(timeline, { ...object, digest }), file };
 }

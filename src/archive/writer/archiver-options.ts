@@ -14,8 +14,6 @@ export interface StartedTimeline extends Acquired {
   readonly creator: string | null;
   /** Files of the log, and the number of the object after which the latest base continues. */
   readonly log: { readonly listing: Listing; readonly after: number } | null;
-  /** Whether a rollback has created the timeline. Only a sharing member is told. */
-  readonly isRollback?: boolean;
   /** What was wrong with a newer base, if the restore had to use an older one. */
   readonly corruption?: string | undefined;
 }

@@ -9,14 +9,10 @@ import { logAfter } from "../timeline/log-files.ts";
 
 const READS_AT_ONCE = 8;
 
-/** Called after the files of a merge have been read. May throw to prevent it. */
-type MergeCheck = (files: readonly LogFile[]) => Promise<void>;
-
 export class LogMerger {
   readonly #archive: ArchiveFiles;
   readonly #bytesMax: number;
   readonly #onCorrupt: (reason: string) => void;
-  readonly #check: MergeCheck | undefined;
   #timeline = "";
   /** Files of the log since the latest base, in order. No file spans a base, so each expires in time. */
   #files: LogFile[] = [];
@@ -29,13 +25,7 @@ export class LogMerger {
   /** Ends after the last of the merges that are running or waiting; null if there is none. */
   #merging: Promise<unknown> | null = null;
 
-  constructor(
-    archive: ArchiveFiles,
-    bytesMax: number,
-    onCorrupt: (reason: string) => void,
-    check?: MergeCheck,
-  ) {
-    this.#check = check;
+  constructor(archive: ArchiveFiles, bytesMax: number, onCorrupt: (reason: string) => void) {
     this.#archive = archive;
     this.#bytesMax = bytesMax;
     this.#onCorrupt = onCorrupt;
@@ -121,7 +111,6 @@ export class LogMerger {
       const batch = files.slice(at, at + READS_AT_ONCE);
       contents.push(...(await Promise.all(batch.map((file) => this.#readIntact(file)))));
     }
-    if (this.#check !== undefined) await this.#check(files);
     const [first, last] = [files[0]!.first, files.at(-1)!.last];
     const name = mergedName(timeline, first, last);
     const bytes = await paced(tools, concatSteps(contents));

@@ -97,7 +97,6 @@ export async function runMember(
     sockets: handedSockets(process.env, process.pid),
     embedding: process.env[EMBEDDING_VARIABLE] as Embedding | undefined,
     isRestart: process.env[RESTART_VARIABLE] !== undefined,
-    joined: { store: process.env[RESTART_VARIABLE] ?? "" },
     pendingHistoryMs: Number(process.env[HISTORY_VARIABLE] ?? 0),
     directory: config["in-memory"] ? undefined : guard,
     program: ownProgram(),

@@ -1,4 +1,4 @@
-/** The options of `open` itself. Edge runtimes load this file too, so it imports no part of the client. */
+/** The option `history` of `open`. Edge runtimes load this file too, so it imports no part of the client. */
 import { scanDurationMs } from "../../base/duration.ts";
 import type { ConnectOptions, Duration } from "../public/index.ts";
 
@@ -15,11 +15,6 @@ export interface OpenOptions extends ConnectOptions {
    * has the store open. A cluster keeps its own setting.
    */
   readonly history?: Exclude<Duration, number> | undefined;
-  /**
-   * Experimental. Lets several programs use a bucket at once. Every call then costs requests, and all programs together
-   * commit about ten times a second. It has no effect for other locations.
-   */
-  readonly shared?: boolean | undefined;
 }
 
 /** A store records the time of a write in seconds. */
@@ -28,12 +23,10 @@ const HISTORY_MS_MIN = 1000;
 let hasWarnedOfCluster = false;
 
 /** Separates the checked option `history`, or null if it is not set, from the options of `connect`. */
-export function splitOptions(all: OpenOptions | undefined): {
+export function splitOptions(options: OpenOptions | undefined): {
   readonly history: string | null;
   readonly connectOptions: ConnectOptions | undefined;
 } {
-  const { shared, ...others } = all ?? {};
-  const options = shared === undefined ? all : others;
   const history: unknown = options?.history;
   if (history === undefined || history === null || history === false) {
     return { history: null, connectOptions: options };

@@ -21,8 +21,6 @@ export interface ProcessOptions {
   readonly embedding?: Embedding;
   /** See `RESTART_VARIABLE`. */
   readonly isRestart?: boolean;
-  /** See `JOINED_STORE`. */
-  readonly store?: string | undefined;
   /** See `HISTORY_VARIABLE`. */
   readonly historyMs?: number;
   /** See `AWAIT_CALL_VARIABLE`. */
@@ -38,22 +36,14 @@ export class MemberProcess extends MemberRun {
 
   constructor(
     options: RunOptions,
-    {
-      embedding = "started",
-      isRestart,
-      store,
-      historyMs,
-      awaitsCall,
-      tool,
-      keeper,
-    }: ProcessOptions = {},
+    { embedding = "started", isRestart, historyMs, awaitsCall, tool, keeper }: ProcessOptions = {},
   ) {
     super(options);
     const isShared = embedding === "shared";
     const env = inheritedEnvironment(process.env);
     env[EMBEDDING_VARIABLE] = embedding;
     env[PROGRAM_VARIABLE] = String(process.pid);
-    if (isRestart) env[RESTART_VARIABLE] = store || "1";
+    if (isRestart) env[RESTART_VARIABLE] = "1";
     if (Number.isFinite(historyMs)) env[HISTORY_VARIABLE] = String(historyMs);
     if (awaitsCall) env[AWAIT_CALL_VARIABLE] = "1";
     if (tool !== undefined) env[TOOL_VARIABLE] = "1";

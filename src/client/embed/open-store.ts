@@ -49,13 +49,10 @@ export interface StoreParts {
   readonly start: (request: StartRequest) => Promise<StoreMember>;
   /** Whether another member would continue with the same data. */
   readonly isDurable: boolean;
-  /** Whether it is a bucket with the option `shared`. */
-  readonly isShared?: boolean;
   readonly onClosed: () => void;
 }
 
 export class OpenStore {
-  readonly isShared: boolean;
   readonly #parts: StoreParts;
   readonly #history: StoreHistory;
   #member: StoreMember | null = null;
@@ -94,8 +91,7 @@ export class OpenStore {
 
   constructor(parts: StoreParts) {
     this.#parts = parts;
-    this.isShared = parts.isShared === true;
-    this.#history = new StoreHistory(parts.name, this.isShared);
+    this.#history = new StoreHistory(parts.name);
   }
 
   /** Returns a client that can be closed without affecting the others. Closing the last one releases the member. */

@@ -6,7 +6,6 @@ import type { OtherPrograms } from "./other-programs.ts";
 
 const MODE = "auto-compaction-mode";
 const RETENTION = "auto-compaction-retention";
-const UNLIMITED = "unlimited";
 const HOUR_MS = 3_600_000;
 /** The longest duration that a member can parse, about 292 years. */
 const HOURS_MAX = 2_562_047;
@@ -23,14 +22,11 @@ interface Retention {
 
 export class StoreHistory {
   readonly #name: string;
-  /** Whether unknown programs may rely on the stored history. */
-  readonly #isShared: boolean;
   /** Number of this program's open clients for each value of the option. */
   readonly #clientCounts = new Map<string, number>();
   #lastChange: Promise<unknown> = Promise.resolve();
 
-  constructor(name: string, isShared: boolean = false) {
-    this.#isShared = isShared;
+  constructor(name: string) {
     this.#name = name;
   }
 
@@ -72,10 +68,6 @@ export class StoreHistory {
 
   #shouldChange(current: Retention, history: string, others: OtherPrograms | undefined): boolean {
     if (current.isPeriodic && current.ms === msOf(history)) return false;
-    if (this.#isShared && current.text !== UNLIMITED && msOf(history) < current.ms) {
-      this.warnOfIgnored(history, `a shared store keeps its longer history of ${current.text}`);
-      return false;
-    }
     if (!current.isShortened || (others?.wantedMs ?? 0) <= msOf(history)) return true;
     this.warnOfIgnored(
       history,
@@ -101,7 +93,7 @@ async function retentionOf({ etcd }: Kv, history: string): Promise<Retention> {
   const valueMs = isCount ? Number(value) * HOUR_MS : msOf(value);
   const ms = valueMs > 0 && (isPeriodic || !isCount) ? valueMs : Number.POSITIVE_INFINITY;
   const unit = isPeriodic ? "h" : " revisions";
-  const text = valueMs > 0 ? value + (isCount ? unit : "") : UNLIMITED;
+  const text = valueMs > 0 ? value + (isCount ? unit : "") : "unlimited";
   const isShortened = msOf(history) < ms && (await etcd.status({}, CALL)).header!.revision > 1;
   return { text, ms, isPeriodic, isShortened };
 }

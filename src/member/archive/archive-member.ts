@@ -16,7 +16,6 @@ import { Sleeper } from "../self-managed/sleep.ts";
 import type { Config } from "../settings/flag-table.ts";
 import { expectedMountPoint, rememberMountPoint } from "./archive-mount.ts";
 import { attachArchiver } from "./attach-archiver.ts";
-import { attachSharedLog } from "./attach-shared-log.ts";
 import { hasPossibleBacklog, markArchived } from "./backlog-file.ts";
 import { comparePlaces } from "./compare-places.ts";
 import type { OpenedArchive } from "./open-archive.ts";
@@ -85,8 +84,6 @@ export class MemberArchive {
     const { log, fail, program } = this.#host;
     const { leasesRunWhileStopped, archiveIsOnlyCopy, allowsTakeover } = this.#policy;
     rememberMountPoint(running, config.archive).catch(fail);
-    if (this.#policy.options.sharesLog)
-      return attachSharedLog(running, archive, start, config["archive-retention"], this.#host);
     const { member } = running;
     const { clock, disk, dataDirectory, memoryLimitBytes } = member.options;
     const canRestore = canRestoreCopy(config, program);

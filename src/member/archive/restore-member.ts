@@ -3,7 +3,6 @@ import {
   type ArchiveFiles,
   beginEpoch,
   type Claim,
-  checkSharable,
   clusterOf,
   type Epoch,
   endOfTimeline,
@@ -20,7 +19,7 @@ import {
 } from "../../archive/index.ts";
 import { REPLACED_MEMBER } from "../../base/member-paths.ts";
 import { DatabaseImage } from "../../database/index.ts";
-import { hasFreeMemory, ObjectStoreError, restoreMemory } from "../../io/index.ts";
+import { ObjectStoreError, restoreMemory } from "../../io/index.ts";
 import type { Identity } from "../../self-managed/index.ts";
 import type { EarlierState, MemberOptions } from "../../server/index.ts";
 import {
@@ -39,7 +38,6 @@ const UNFINISHED = "restore.partial";
 const NEXT = "member.next";
 /** Free space that a member needs to start, in addition to its database. */
 const ROOM_BYTES = 4 << 20;
-const FREE_MEMORY_BYTES_MIN = 24 << 20;
 /** Maximum number of timelines that a start follows from one to its successor. */
 const SUCCESSORS_MAX = 8;
 
@@ -136,7 +134,6 @@ async function restoreFrom(
   let termMin = 0;
   let corruption: string | undefined;
   const {
-    end: replayedEnd,
     mark,
     divergence,
     state: earlier,
@@ -156,21 +153,12 @@ async function restoreFrom(
         },
       );
     },
-    onProgress: () => (options.sharesLog ? checkMemory(archive, options) : undefined),
+    onProgress: () => {},
     // A new epoch ends the instance before, so it begins only when this one can go on.
     takeOver: async (members, { end: known, base, begun }) => {
       if (mayTakeOver?.(members.map(({ id }) => id)) === false) return null;
       checkRoom(options);
       const end = known ?? (await endOfTimeline(archive, timeline));
-      if (options.sharesLog && successorOf(end) === "") {
-        // Joining writes nothing. The member reads the rest of the log before it serves a call.
-        const creator = begun?.creator ?? null;
-        const isRollback = begun?.origin === "rollback";
-        const started = { end, exclusiveMs: Infinity, isRollback, creator, log: null, corruption };
-        const epoch = { timeline, epoch: end.epoch, timelineId: begun?.id };
-        taken = { epoch, started, previous: end };
-        return known === null ? archive.listing(timeline, "log", "merged") : null;
-      }
       termMin = await highestTerm(archive, end);
       const check = (latest: Position): string | undefined => successorOf(latest) || undefined;
       const claim: Claim<string> = waking?.claim ?? { keepsRevision: false, check };
@@ -191,17 +179,6 @@ async function restoreFrom(
     },
   });
   if (taken === undefined) return successor;
-  if (options.sharesLog) {
-    const end = replayedEnd ?? taken.started.end;
-    if (successorOf(end) !== "") return successorOf(end);
-    checkSharable(archive, end);
-    if (earlier.auth.isEnabled()) {
-      throw new StartProblem(
-        `${archive.store.url} cannot be shared, because it has authentication`,
-      );
-    }
-    taken = { ...taken, started: { ...taken.started, end } };
-  }
   if (mark.index < taken.started.end.last.index) {
     // Directories on a network show new files late.
     throw new StartProblem(
@@ -228,12 +205,6 @@ async function restoreFrom(
   putInPlace(options, next);
   logger.info("restored the cluster", { revision: mark.revision, index: mark.index });
   return { ...taken, earlier };
-}
-
-/** Programs with more memory may have filled a shared store. Throws StartProblem before the kernel would intervene. */
-function checkMemory({ store }: ArchiveFiles, { memory, memoryLimitBytes }: MemberOptions): void {
-  if (hasFreeMemory(memory, memoryLimitBytes, FREE_MEMORY_BYTES_MIN)) return;
-  throw new StartProblem(`${store.url} does not fit into this program's memory; raise its limit`);
 }
 
 /** Throws DiskError if the disk has no room for the beginning of a log beside the database. */

@@ -4,12 +4,9 @@ import {
   type ArchiveFiles,
   ArchiveProblem,
   beginCluster,
-  checkSharable,
   checkWritePermission,
   type Epoch,
   type Instance,
-  replacedStoreText,
-  SHARED,
   type StartedTimeline,
 } from "../../archive/index.ts";
 import { BUCKET_UNAVAILABLE, RETRYING_START } from "../../base/embedding.ts";
@@ -69,8 +66,7 @@ export class Takeover {
     this.#archive = archive;
     this.#options = options;
     this.#policy = policy;
-    const id = (policy.options.sharesLog ? SHARED : "") + archive.randomId();
-    this.#instance = { id, host: hostname(), isSynced: policy.isSynced };
+    this.#instance = { id: archive.randomId(), host: hostname(), isSynced: policy.isSynced };
     this.#backoff = new Backoff(RETRY_MS_MIN, options.random);
   }
 
@@ -171,8 +167,6 @@ export class Takeover {
       }
       case "found": {
         const { clusterId } = facts.founding!;
-        if (!policy.mayFound) throw new StartProblem(replacedStoreText(archive));
-        if (policy.options.sharesLog) checkSharable(archive, null);
         await this.#refuseUpload();
         if (policy.archiveIsOnlyCopy) await archive.requireAtomicity();
         const begun = await beginCluster(archive, instance, clusterId, replaySettingsOf(options));

@@ -100,7 +100,7 @@ export class Deadlines {
     this.removeUnused([], { succeed: finish, fail: finish });
   }
 
-  /** Stops proposing expiries, and delaying reads for them. */
+  /** Keeps all keys beyond their deadlines from now on. */
   suspend(): void {
     this.#parts = { ...this.#parts, isSuspended: () => true };
   }
@@ -328,7 +328,7 @@ export class Deadlines {
   }
 }
 
-export function expiryRequest(
+function expiryRequest(
   now_ms: number,
   checkpoints?: LeaseCheckpointInit[],
 ): LeaseCheckpointRequestInit {

@@ -103,11 +103,7 @@ export function buildDataServices(
     electionTimeoutMs,
     access,
     background,
-    leaseIds: new LeaseIdSource(
-      options.sharesLog ? BigInt(options.random.uint32()) : memberId,
-      clock,
-    ),
-    sharesLog: options.sharesLog,
+    leaseIds: new LeaseIdSource(memberId, clock),
     node,
     expiry: leaseExpiry,
     deadlines: core.deadlines,

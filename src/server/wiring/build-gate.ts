@@ -37,7 +37,6 @@ export function buildGate(
 
   const gate = new CallGate({
     held,
-    fence: core.fence,
     serving,
     corruption: core.corruption,
     node,

@@ -247,12 +247,6 @@ export class Member {
     this.#advanceElection();
     if (this.options.followsEtcd === true) {
       this.#awaitState(ready);
-    } else if (this.options.sharesLog === true) {
-      // A publication would be a write, which displaces an exclusive owner.
-      const takeReady = takeOnce(ready);
-      this.node.onLeadership(({ isLeading }) => {
-        if (isLeading) takeReady()?.();
-      });
     } else {
       const isKnown = () => {
         const known = this.state.membership.member(memberId);
@@ -446,8 +440,7 @@ export class Member {
     const { raft } = this.node;
     const { voters } = raft.configuration;
     if (voters.length !== 1 || voters[0] !== this.memberId || raft.role !== "follower") return;
-    if (this.options.sharesLog === true) raft.leadWithoutElection();
-    else raft.campaign();
+    raft.campaign();
     this.parts.loop.wake();
   }
 

@@ -123,15 +123,6 @@ function testBucket(scheme, startServer) {
 
   testContract((prefix) => openStore(`${scheme}://${BUCKET}/${prefix}`, server.environment));
 
-  test.concurrent("lists from a position, and tells its time", async () => {
-    const store = openStore(`${scheme}://${BUCKET}/position`, server.environment);
-    const beforeMs = Date.now();
-    for (const name of ["log/1", "log/2", "log/3"]) await store.create(name, ONE_BYTE);
-    const names = (await store.list("log/", "log/1")).map(({ name }) => name);
-    expect(scheme === "s3" ? names : names.slice(-2)).toEqual(["log/2", "log/3"]);
-    expect(store.latestDateMs()).toBeWithin(beforeMs - WAIT_MS, Date.now() + 1);
-  });
-
   test.concurrent("reports a missing bucket instead of an empty one", async () => {
     const store = openStore(`${scheme}://missing-bucket/a`, server.environment);
     await expect(store.list("")).rejects.toThrow(/404 \w+[ ;].*does not exist/);

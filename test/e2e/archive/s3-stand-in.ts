@@ -6,21 +6,12 @@ export class S3StandIn {
   objects = new Map();
   /** "ignoring" overwrites objects, "racy" accepts all overlapping writes, and "ceph" reveals a versioned bucket. */
   defect = "none";
-  /** Is awaited before each request, with its method or "LIST". */
-  onRequest = () => {};
-  /** Time by which the clock of the bucket is ahead. */
-  aheadMs = 0;
   #races = new Map();
   #server = Bun.serve({
     hostname: "127.0.0.1",
     port: 0,
     idleTimeout: 0,
-    fetch: async (request) => {
-      await this.onRequest(request.url.includes("list-type=") ? "LIST" : request.method);
-      const response = await this.#respond(request);
-      response.headers.set("date", new Date(Date.now() + this.aheadMs).toUTCString());
-      return response;
-    },
+    fetch: (request) => this.#respond(request),
   });
   environment = {
     HOME: "/nonexistent",
@@ -61,7 +52,7 @@ export class S3StandIn {
       if (this.#races.has(name)) this.#races.get(name)();
       else await new Promise((resolve) => this.#races.set(name, resolve));
     }
-    this.objects.set(name, { body, time: new Date(Date.now() + this.aheadMs).toISOString() });
+    this.objects.set(name, { body, time: new Date().toISOString() });
     const headers = { "x-amz-request-id": "tx00000abc-006b3695c6-100c-default" };
     if (this.defect === "ceph") headers["x-amz-version-id"] = "v1";
     return new Response(null, { headers });

@@ -441,34 +441,6 @@ const MUTANTS: readonly [name: string, finder: Mode | NamedTest, ...edits: Edit[
     ),
   ],
   [
-    "a shared write counts without a listing",
-    testIn("../sharing/freed-names", "a write into a freed name does not count"),
-    edit(
-      "archive/shared/log-follower.ts",
-      "const byName =",
-      "if (own) return { objects: [own.object], seen: this.seen }; const byName =",
-    ),
-  ],
-  [
-    "a free name of a shared log is always trusted",
-    testIn("../sharing/freed-names", "a free name is not trusted after a suspension"),
-    edit(
-      "archive/shared/log-follower.ts",
-      "this.#ageMs(this.seen) < NAME_TRUST_MS",
-      "this.seen !== NEVER",
-    ),
-  ],
-  [
-    "an object of a shared log is removed by its own age",
-    testIn("../sharing/freed-names", "a name is not freed while a program trusts it"),
-    edit("archive/retention/freed-names.ts", "?.first ?? 0", "?.first + 1 || 0"),
-  ],
-  [
-    "a merge trusts the names of a shared log",
-    testIn("../sharing/freed-names", "an object in a freed name is not merged"),
-    edit("archive/shared/shared-audit.ts", "files.some(isMerged)", "false"),
-  ],
-  [
     "an outdated disk is rejected instead of restored",
     "backup",
     edit(

@@ -54,8 +54,7 @@ export interface BucketProtocol<Credentials> {
   /** Returns the conditional write of an object, without its body. */
   createRequest(key: string, md5: string): HttpRequest;
   objectRequest(method: "GET" | "DELETE", key: string): HttpRequest;
-  /** `after` is empty, or a key up to which the store may leave objects out. */
-  listUrl(prefix: string, token: string, after: string): string;
+  listUrl(prefix: string, token: string): string;
   /** Returns null if the text is truncated, or comes from something other than the store. */
   parseListing(text: string): Listing | null;
   parseRejection(response: HttpResponse, method: string): Rejection;
@@ -73,7 +72,6 @@ export class BucketStore<Credentials> implements StoreBackend {
   /** Corrects the time in signatures, and nothing else. */
   #clockOffsetMs = 0;
   #defect: string | null = null;
-  #date = { timeMs: 0, sentMs: 0 };
 
   constructor({ url, prefix }: BucketAddress, protocol: BucketProtocol<Credentials>) {
     this.url = url;
@@ -96,10 +94,6 @@ export class BucketStore<Credentials> implements StoreBackend {
     return response !== null;
   }
 
-  latestDateMs(): number {
-    return this.#date.timeMs;
-  }
-
   knownDefect(): string | null {
     return this.#defect;
   }
@@ -110,14 +104,9 @@ export class BucketStore<Credentials> implements StoreBackend {
     return response?.body ?? null;
   }
 
-  async list(
-    prefix: string,
-    attempt: StoreAttempt,
-    token: string,
-    after: string = "",
-  ): Promise<ListPage> {
+  async list(prefix: string, attempt: StoreAttempt, token: string): Promise<ListPage> {
     const label = `list ${this.url}/${prefix}`;
-    const url = this.#protocol.listUrl(this.#prefix + prefix, token, after && this.#prefix + after);
+    const url = this.#protocol.listUrl(this.#prefix + prefix, token);
     const { body, headers } = (await this.#send(label, { method: "GET", url }, attempt))!;
     const listing = this.#protocol.parseListing(utf8Text(body));
     if (listing === null) {
@@ -151,7 +140,6 @@ export class BucketStore<Credentials> implements StoreBackend {
     const usedOffsetMs = this.#clockOffsetMs;
     const now = new Date(Date.now() + usedOffsetMs);
     const authorized = this.#protocol.authorize(request, credentials, now);
-    const sentMs = performance.now();
     const response = await sendRequest(label, authorized, attempt);
     const { status } = response;
     if (response.ok && isForeignPage(request, response)) {
@@ -163,8 +151,6 @@ export class BucketStore<Credentials> implements StoreBackend {
     const rejection = response.ok ? null : this.#protocol.parseRejection(response, request.method);
     if (rejection === null || (expected !== undefined && rejection[expected])) {
       this.#accepted = credentials;
-      const timeMs = Date.parse(response.headers.get("date") ?? "");
-      if (timeMs > 0 && sentMs >= this.#date.sentMs) this.#date = { timeMs, sentMs };
       return rejection === null ? response : null;
     }
     const { code, hint, isUnauthenticated } = rejection;

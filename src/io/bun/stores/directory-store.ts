@@ -2,9 +2,9 @@
 import { type FileHandle, link, mkdir, open, readdir, rmdir, stat, unlink } from "node:fs/promises";
 import { dirname, join, resolve } from "node:path";
 import {
+  type ObjectStore,
   ObjectStoreError,
   type StoreAttempt,
-  type StoreBackend,
   type StoredObject,
 } from "../../object-store.ts";
 import { directoriesBetween } from "../bun-disk.ts";
@@ -20,7 +20,7 @@ const CREATE_ATTEMPTS_MAX = 100;
 /** Transfer that each file of a listing counts for, because a large directory is read in a single call. */
 const LISTED_FILE_BYTES = 4096;
 
-export class DirectoryStore implements StoreBackend {
+export class DirectoryStore implements ObjectStore {
   readonly url: string;
   readonly isLocal = true;
   readonly #directory: string;

@@ -46,8 +46,8 @@ export function openGcsStore(
       method,
       url: `${objectsUrl}/${encodeComponent(key)}${method === "GET" ? "?alt=media" : ""}`,
     }),
-    listUrl: (prefix, pageToken, startOffset) =>
-      `${objectsUrl}?${encodeQuery({ prefix, pageToken, startOffset, fields: LISTED_FIELDS })}`,
+    listUrl: (prefix, pageToken) =>
+      `${objectsUrl}?${encodeQuery({ prefix, pageToken, fields: LISTED_FIELDS })}`,
     parseListing,
     parseRejection: parseGcsRejection,
   });

@@ -58,8 +58,8 @@ export function openS3Store(
       headers: { ...checked.encryptionHeaders, "if-none-match": "*", "content-md5": md5 },
     }),
     objectRequest: (method, key) => ({ method, url: `/${encodePath(key)}` }),
-    listUrl: (prefix, token, after) =>
-      `/?${encodeQuery({ "list-type": "2", prefix, "continuation-token": token, "start-after": after })}`,
+    listUrl: (prefix, token) =>
+      `/?${encodeQuery({ "list-type": "2", prefix, "continuation-token": token })}`,
     parseListing,
     defectOf,
     parseRejection: (response, method) => parseS3Rejection(response, method, settings.region),
