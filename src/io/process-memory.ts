@@ -17,6 +17,8 @@ export interface ProcessMemory {
   collect(): void;
   /** Frees garbage that was made recently, so that its memory is used again. This is many times faster. */
   collectYoung?(): void;
+  /** Frees the compiled code after the current callback. The process is slower until it has compiled it again. */
+  discardCode?(): void;
 }
 
 /** Returns how much memory can still be allocated under both this limit and that of the control group. */

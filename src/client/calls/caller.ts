@@ -29,6 +29,7 @@ export interface Observed {
   generation: number;
   /** See `EmbeddedLink`. */
   takeoverEndMs?: (() => number) | undefined;
+  noteMessage?: ((bytes: number) => number | undefined) | undefined;
 }
 
 export interface Caller {

@@ -99,6 +99,7 @@ export abstract class ClusterCaller<Method extends Pick<RpcRow, "path" | "isRead
     this.#replacesSilentToken = options.replacesSilentToken === true;
     this.#embedded = options.embedded;
     this.observed.takeoverEndMs = options.embedded?.takeoverEndMs;
+    this.observed.noteMessage = options.embedded?.noteMessage;
     this.clock = options.clock;
     this.#token = options.token ?? null;
   }

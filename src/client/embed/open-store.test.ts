@@ -15,12 +15,14 @@ let received;
 let takeOver;
 let isAwaited;
 let notedBytes;
+let windowBytes;
 let takeoverCount;
 
 beforeEach(async () => {
   received = [];
   takeoverCount = 0;
   notedBytes = [];
+  windowBytes = Infinity;
   // It never responds, so that a call which waits for another one is never sent.
   member = await FakeMember.start((name, { key = [] }) => received.push(name + Buffer.from(key)));
   const start = async (request) => {
@@ -29,7 +31,7 @@ beforeEach(async () => {
     return {
       url: `http://${member.endpoint}`,
       signal: exit.signal,
-      noteMessage: (bytes) => notedBytes.push(bytes),
+      noteMessage: (bytes) => notedBytes.push(bytes) && windowBytes,
       release: async () => {},
       takeOver: async () => {
         const failure = await takeOver(++takeoverCount);
@@ -106,7 +108,7 @@ test("the sizes of responses and events are reported", async () => {
   takeOver = () => {};
   await kv.get("a");
   await kv.watch("a").next();
-  expect(notedBytes.map((bytes) => bytes > 5000)).toEqual([true, true]);
+  expect(notedBytes.map((bytes) => bytes > 5000)).toEqual([false, true, true]);
 });
 
 test("a write in doubt is not sent again before the member has shown that it echoes keys", async () => {
@@ -120,4 +122,56 @@ test("a write in doubt is not sent again before the member has shown that it ech
   failureOf(kv.put("a", "1"));
   await until(() => received.length === 2);
   expect(received).toEqual(["Put", "Status"]);
+});
+
+async function serve(handler) {
+  member.stop();
+  member = await FakeMember.start(handler);
+  await kv.close();
+  kv = await store.open(undefined, null);
+  takeOver = () => {};
+}
+
+test("while memory is short, writes wait in order for the window, and reads do not", async () => {
+  const pending = [];
+  await serve((name, { key }, call) => {
+    received.push(name + Buffer.from(key));
+    if (name === "Range") call.answer({});
+    else pending.push(call);
+  });
+  await kv.get("0");
+  windowBytes = 1500;
+  const put = (key, options) => failureOf(kv.put(key, "v".repeat(1000), options));
+  const canceler = new AbortController();
+  const puts = [
+    put("1"),
+    put("2"),
+    put("3", { timeout: 20 }),
+    put("4", { signal: canceler.signal }),
+    put("5"),
+  ];
+  failureOf(kv.delete("6"));
+  await kv.get("7");
+  canceler.abort();
+  expect(await Promise.all(puts.slice(2, 4))).toMatchObject([
+    { code: "TIMEOUT", mayHaveHappened: false },
+    { code: "CANCELED", mayHaveHappened: false },
+  ]);
+  expect(received.splice(0)).toEqual(["Range0", "Put1", "Put2", "Range7"]);
+  for (const call of pending) call.finish(GrpcCode.InvalidArgument, "invalid");
+  await until(() => received.length === 2);
+  expect(received).toEqual(["Put5", "DeleteRange6"]);
+});
+
+test.each([
+  [Infinity, 200],
+  [50_000, 25],
+])("with a window of %d bytes, the second page of a list has %d keys", async (bytes, limit) => {
+  const kvs = [{ key: Buffer.from("a"), value: new Uint8Array(100_000) }];
+  await serve((_name, request, call) =>
+    call.answer({ kvs, more: received.push(request.limit) === 1 }),
+  );
+  windowBytes = bytes;
+  await Array.fromAsync(kv.list("", { at: 1 }));
+  expect(received).toEqual([100, limit]);
 });

@@ -24,3 +24,18 @@ test.each([
   for (let mib = 0; mib < 64; mib += messageMib) noteMessage(messageMib * MIB);
   expect(counts).toEqual(expected);
 });
+
+test("the window follows the free memory, and has no limit without a shortage", () => {
+  const readings = [64, 48, -1, 500];
+  const noteMessage = garbageLimiter(
+    () => readings.shift() * MIB,
+    () => {},
+  );
+  expect([4, 4, 0, 4, 4].map((mib) => noteMessage(mib * MIB))).toEqual([
+    Infinity,
+    MIB,
+    MIB,
+    0,
+    Infinity,
+  ]);
+});

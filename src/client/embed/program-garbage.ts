@@ -15,21 +15,24 @@ const SHORT_BYTES = 64 * MIB;
 const PAUSE_FACTOR = 10;
 /** Free memory that each byte of a message needs, for its copies in both processes and a margin. */
 const FREE_BYTES_PER_BYTE = 16;
+/** The same for the writes in flight during a shortage, which are also copied into the log, the pages and the archive. */
+const FREE_BYTES_PER_WRITTEN_BYTE = 48;
 /** Range of the traffic between two measurements. */
 const STEP_BYTES_MIN = MIB / 2;
 const STEP_BYTES_MAX = 16 * MIB;
 
-/** Returns a function that must be called with the size of each request and response. */
+/** Returns the function for `EmbeddedLink.noteMessage`. */
 export function garbageLimiter(
   freeBytes: () => number = groupFreeBytes,
   collect: () => void = collectGarbage,
   nowMs: () => number = () => clock.monotonicMs(),
-): (bytes: number) => void {
+): (bytes: number) => number {
+  let windowBytes = Number.POSITIVE_INFINITY;
   let untilCheckBytes = STEP_BYTES_MIN;
   let pauseEndMs = 0;
   return (bytes) => {
     untilCheckBytes -= bytes;
-    if (untilCheckBytes > 0) return;
+    if (untilCheckBytes > 0) return windowBytes;
     const free = freeBytes();
     const startMs = nowMs();
     if (free - 4 * bytes < (startMs < pauseEndMs ? SHORT_BYTES / 2 : SHORT_BYTES)) {
@@ -40,6 +43,11 @@ export function garbageLimiter(
       STEP_BYTES_MIN,
       Math.min(STEP_BYTES_MAX, free / FREE_BYTES_PER_BYTE),
     );
+    windowBytes =
+      free < SHORT_BYTES
+        ? Math.max(0, free) / FREE_BYTES_PER_WRITTEN_BYTE
+        : Number.POSITIVE_INFINITY;
+    return windowBytes;
   };
 }
 

@@ -6,6 +6,7 @@ import {
   errTimeout,
   GrpcCode,
   IDEMPOTENCY_KEY,
+  KV_WRITE_PATHS,
   ProtoError,
   ProtoWriter,
 } from "../../api/index.ts";
@@ -36,6 +37,7 @@ import { OversizedMessageError } from "./frame-reader.ts";
 import { type CallListener, GrpcCall } from "./grpc-call.ts";
 import { oversizedWriteError } from "./oversized-write.ts";
 import { RequestHeads } from "./request-heads.ts";
+import { WriteWindow } from "./write-window.ts";
 
 const FRAME_PREFIX_BYTES = 5;
 
@@ -45,6 +47,7 @@ export class SocketCaller extends ClusterCaller<ClientMethod, Uint8Array, Uint8A
   readonly #receiveBytesMax: number;
   readonly #sendBytesMax: number;
   readonly #heads = new RequestHeads();
+  readonly #window = new WriteWindow(this.clock);
   /** Whether the latest response of each connection to a request with an idempotency key had an echo. */
   readonly #echoes = new WeakMap<Connection, boolean>();
 
@@ -158,10 +161,18 @@ export class SocketCaller extends ClusterCaller<ClientMethod, Uint8Array, Uint8A
   ): Promise<Uint8Array | EtcdError> {
     let connection: Connection | null = null;
     let outcome: Uint8Array | EtcdError;
+    let heldBytes = 0;
     try {
       // Calls that have waited keep their order, because each takes the same steps from here until it is sent.
       connection = await this.#pick(deadline, options);
       this.#startDeferredTimeout(deadline);
+      const limitBytes = this.#options.embedded?.noteMessage?.(frame.length);
+      if (limitBytes !== undefined) {
+        const bytes = KV_WRITE_PATHS.includes(method.path) ? frame.length : 0;
+        this.#window.limitBytes = limitBytes;
+        await (bytes === 0 ? undefined : this.#window.acquire(bytes, deadline));
+        heldBytes = bytes;
+      }
       const write = options.idempotentWrite;
       // The member of a bucket is known to echo keys, so only a retry has to make sure.
       if (write?.isInDoubt === false && this.#options.embedded?.isBucket?.()) write.admit(true);
@@ -170,6 +181,8 @@ export class SocketCaller extends ClusterCaller<ClientMethod, Uint8Array, Uint8A
     } catch (error) {
       if (!(error instanceof EtcdError)) throw error;
       outcome = new UnsentError(error.code, error.message);
+    } finally {
+      if (heldBytes > 0) this.#window.release(heldBytes);
     }
     if (!(outcome instanceof EtcdError)) return outcome;
     if (connection !== null) this.#noteError(connection, outcome, deadline);
@@ -241,7 +254,7 @@ export class SocketCaller extends ClusterCaller<ClientMethod, Uint8Array, Uint8A
           timer?.cancel();
           if (key !== undefined && error === null) this.#echoes.set(connection, call.hasEcho);
           deadline.signal?.removeEventListener("abort", abort);
-          this.#options.embedded?.noteMessage?.(frame.length + (answer?.length ?? 0));
+          this.#options.embedded?.noteMessage?.(answer?.length ?? 0);
           const missing = new EtcdError(GrpcCode.Internal, "the response contains no message");
           resolve(error ?? answer ?? missing);
         },

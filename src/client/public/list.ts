@@ -197,13 +197,14 @@ export async function* pagesOf(
     left -= kvs.length;
     if (!more || kvs.length === 0) return;
     range = rangeAfter(range, kvs[kvs.length - 1]!.key, reverse);
-    pageKeys = nextPageKeys(pageKeys, kvs);
+    const windowBytes = scope.etcd.observed?.noteMessage?.(0) ?? Number.POSITIVE_INFINITY;
+    pageKeys = nextPageKeys(pageKeys, kvs, Math.min(PAGE_BYTES, windowBytes / 4));
   }
 }
 
-function nextPageKeys(pageKeys: number, kvs: readonly KeyValue[]): number {
+function nextPageKeys(pageKeys: number, kvs: readonly KeyValue[], pageBytes: number): number {
   let bytes = 0;
   for (const kv of kvs) bytes += kv.key.length + kv.value.length;
-  if (bytes < PAGE_BYTES) return Math.min(PAGE_KEYS_MAX, pageKeys * 2);
-  return bytes > 4 * PAGE_BYTES ? Math.max(1, pageKeys >> 2) : pageKeys;
+  if (bytes < pageBytes) return Math.min(PAGE_KEYS_MAX, pageKeys * 2);
+  return bytes > 4 * pageBytes ? Math.max(1, pageKeys >> 2) : pageKeys;
 }

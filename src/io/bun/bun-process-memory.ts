@@ -1,5 +1,6 @@
 import { edenGC } from "bun:jsc";
 import { readFileSync } from "node:fs";
+import { IS_AOT } from "../../base/version.ts";
 import type { GroupMemory, ProcessMemory } from "../process-memory.ts";
 
 /** Growth of the heap after which a full collection is requested: a fraction, with a minimum. */
@@ -48,6 +49,10 @@ export class BunProcessMemory implements ProcessMemory {
   collect(): void {
     // Only a synchronous collection returns memory to the system.
     Bun.gc(true);
+  }
+
+  discardCode(): void {
+    if (!IS_AOT) discardCompiledCode();
   }
 }
 

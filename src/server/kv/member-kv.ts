@@ -100,6 +100,11 @@ export class MemberKv implements KvService {
     costOf: putCost,
     retry: this.put.bind(this),
   };
+  readonly #delete: WriteKind<DeleteRangeRequest> = {
+    method: "DeleteRange",
+    costOf: () => 0,
+    retry: this.deleteRange.bind(this),
+  };
   readonly #txn: WriteKind<TxnRequest> = {
     method: "Txn",
     costOf: txnCost,
@@ -226,7 +231,7 @@ export class MemberKv implements KvService {
   deleteRange(request: DeleteRangeRequest, call: UnaryCall<DeleteRangeResponseInit>): void {
     const problem = checkDeleteRange(request);
     if (problem !== null) call.fail(problem);
-    else {
+    else if (!this.#parts.admission.holdsInOrder(this.#delete, request, call)) {
       this.#parts.proposer.propose(
         CommandKind.deleteRange,
         encodeDeleteRangeRequest,

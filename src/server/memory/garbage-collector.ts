@@ -57,6 +57,12 @@ const RECHECK_PAUSE = 100;
 /** The same while writes wait for memory, or are rejected shortly after a large response that may have left by now. */
 const RESPONSE_RECHECK_MS = 200;
 const RESPONSE_RECHECK_PAUSE = 10;
+/**
+ * A load leaves about 10 MiB of compiled code. A store of `open` discards it if less than SCARCE_BYTES are free after a
+ * collection, and the process has grown by REGROWN_BYTES since it last did so.
+ */
+const SCARCE_BYTES = 18 * MIB;
+const REGROWN_BYTES = 4 * MIB;
 
 /**
  * Returns a function for the steps of a start, which runs before there is a guard. It collects garbage
@@ -88,6 +94,8 @@ export class GarbageCollector {
   #collectionMs = 0;
   /** Lowest memory use since the last collection of young garbage. */
   #youngBytes = 0;
+  /** Lowest memory use since the compiled code was last discarded. */
+  #discardedBytes = Number.POSITIVE_INFINITY;
   /** Garbage that long work may have left since the last such collection. */
   #sliceGarbageBytes = 0;
   /** Size of the log entries that the current run of writes has left behind. */
@@ -111,12 +119,17 @@ export class GarbageCollector {
     ofStore?: MemoryMarks,
   ): number {
     this.leftBytes = Math.min(this.leftBytes, bytes);
+    this.#discardedBytes = Math.min(this.#discardedBytes, bytes);
     // Other processes may fill the group permanently, so only growth justifies a collection for it.
     const helpsGroup =
       bytes >= inGroup.nearBytes &&
       this.isWorthwhile(bytes, GARBAGE_BYTES_MAX, GROUP_PAUSES[inGroup.pressureOf(bytes)]);
-    if (helpsGroup || (ofStore && this.#mayEndShortage(bytes, ofStore))) return this.collect();
-    if (this.#shouldCollect(bytes, own)) return this.collect();
+    const helpsStore = ofStore !== undefined && this.#mayEndShortage(bytes, ofStore);
+    if (helpsGroup || helpsStore || this.#shouldCollect(bytes, own)) {
+      this.collect();
+      if (ofStore !== undefined) this.#discardCodeIfScarce(ofStore);
+      return this.leftBytes;
+    }
     if (this.#hasGrown(bytes, own.limitBytes, inGroup.limitBytes)) this.#collectYoung();
     return bytes;
   }
@@ -192,6 +205,13 @@ export class GarbageCollector {
     const isUrgent = marks.pressureOf(bytes) >= 2 && bytes - this.leftBytes >= roomBytes / 4;
     if (hasGrown && isUrgent) return true;
     return (hasGrown || this.awaitedMs > this.#collectedMs) && this.#shouldCollect(bytes, marks);
+  }
+
+  #discardCodeIfScarce({ limitBytes }: MemoryMarks): void {
+    if (limitBytes - this.leftBytes >= SCARCE_BYTES) return;
+    if (this.leftBytes - this.#discardedBytes < REGROWN_BYTES) return;
+    this.#discardedBytes = this.leftBytes;
+    this.#memory.discardCode?.();
   }
 
   #collectYoung(): void {

@@ -11,7 +11,7 @@ const CALL = { context: { peerAddress: "program" } };
 /** All sizes are in MiB. The member takes 40 beside its store. */
 function container(limit, program, store = 0, isOpened = true) {
   const clock = new SimClock();
-  const sizes = { program, store };
+  const sizes = { program, store, discards: 0 };
   const residentBytes = () => (sizes.store + 40) * MIB;
   const group = () => ({
     limitBytes: limit * MIB,
@@ -19,7 +19,7 @@ function container(limit, program, store = 0, isOpened = true) {
   });
   const guard = new MemoryGuard({
     limitBytes: limit * MIB,
-    memory: { residentBytes, group, collect() {} },
+    memory: { residentBytes, group, collect() {}, discardCode: () => sizes.discards++ },
     storeBytes: isOpened ? () => sizes.store * MIB : undefined,
     isInMemory: true,
     clock,
@@ -85,37 +85,45 @@ test.each([
       null,
       null,
     ]);
-    // This is enough for the idle member, but not for a stream of large writes.
-    current.program = 256 - 40 - current.store - 30;
-    accepts();
-    expect(guard.refuseWrite(CALL, MIB, false)).toMatchObject({ code: 8 });
-    expect(guard.refuseWrite(CALL, 100, false)).toBeNull();
-    current.program += 28;
-    accepts();
-    expect(guard.refuseWrite(CALL, 100, false)).toMatchObject({ code: 8 });
+    const decisionsAt = (freeMib) => {
+      current.program = 256 - 40 - current.store - freeMib;
+      accepts();
+      return [guard.growth.isOutrun, guard.refuseWrite(CALL, MIB, false)?.code];
+    };
+    expect([13, 11, 5].map(decisionsAt)).toEqual([
+      [false, undefined],
+      [true, undefined],
+      [true, 8],
+    ]);
   },
 );
 
-test("a response must fit beside the measured memory of the member", () => {
-  const growth = new GrowthLimit();
-  growth.update(50 * MIB, 140 * MIB, 256 * MIB, marksBesideProgram(200 * MIB));
-  expect(growth.responseBytesMax).toBe(10 * MIB);
-});
-
-test("a store is full for as long as its load nearly fills the group", () => {
-  const growth = new GrowthLimit();
-  const isFullAt = (ownMib) => {
-    growth.update(10 * MIB, ownMib * MIB, 256 * MIB, marksBesideProgram(106 * MIB));
-    return growth.isExceeded;
-  };
-  expect([50, 85, 90, 85].map(isFullAt)).toEqual([false, false, true, false]);
-});
+test.each([
+  [50, 140, 10],
+  [130, 160, 4],
+  [130, 182, 3],
+  [130, 199, 2],
+])(
+  "a store of %d MiB in a member of %d of 200 MiB allows responses of %d MiB",
+  (store, own, response) => {
+    const growth = new GrowthLimit();
+    growth.update(store * MIB, own * MIB, 256 * MIB, marksBesideProgram(200 * MIB));
+    expect(growth.responseBytesMax).toBe(response * MIB);
+  },
+);
 
 test.each([
-  [1, false],
-  [40, true],
-])("beside a large program, the bursts of a store of %d MiB wait: %p", (store, waits) => {
-  const { guard, accepts } = container(512, 426 - store, store);
-  accepts();
-  expect(guard.growth.pendingBytesMax < 3 * MIB).toBe(waits);
-});
+  [true, [0, 0, 1, 1, 1, 2]],
+  [false, [0, 0, 0, 0, 0, 0]],
+])(
+  "only a store of open (%p) discards its code, when it has grown into the last memory",
+  (isOpened, expected) => {
+    const { sizes, accepts } = container(256, 150, 0, isOpened);
+    const discardsAt = (store) => {
+      sizes.store = store;
+      accepts();
+      return sizes.discards;
+    };
+    expect([10, 45, 50, 52, 46, 52].map(discardsAt)).toEqual(expected);
+  },
+);

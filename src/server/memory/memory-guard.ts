@@ -69,8 +69,8 @@ export class MemoryGuard extends MemoryMonitor {
   /** Like `refuse`, for a write. `addsData` is false if a compaction or the end of a lease frees its memory again. */
   refuseWrite(call: Asking, growthBytes: number, addsData = true): EtcdError | null {
     const error = this.#refuse(call, growthBytes, 0, !addsData);
-    const { isExceeded, overwriteBytesMax } = this.growth;
-    if (error !== null || !(addsData ? isExceeded : growthBytes > overwriteBytesMax)) return error;
+    const { isExceeded, isExhausted } = this.growth;
+    if (error !== null || !(addsData ? isExceeded : isExhausted)) return error;
     this.refusedCount++;
     return errGroupFull;
   }

@@ -2,7 +2,7 @@ import { expect, test } from "bun:test";
 import { utf8, utf8Text } from "../../base/bytes.ts";
 import { MemberWorld } from "../testing/member-world.ts";
 import { addsData } from "./added-data.ts";
-import { errorOf } from "./testing/writes.ts";
+import { errorOf, send } from "./testing/writes.ts";
 
 const SIZES = { page: 104, counter: 8 };
 const store = { bytesOf: (key) => SIZES[utf8Text(key)] ?? 0 };
@@ -25,14 +25,14 @@ test.each([
   expect(addsData({ store }, request)).toBe(expected);
 });
 
-test("a full store of open accepts an overwrite, which waits for an upload and for earlier writes", () => {
+test("a full store of open accepts an overwrite, which waits for an upload, and is not overtaken", () => {
   const group = () => ({ limitBytes: 128 << 20, freeBytes: 22 << 20 });
   const world = new MemberWorld({
     compactsWhenFull: true,
     isInMemory: true,
     sharesMemory: true,
     memoryLimitBytes: 128 << 20,
-    memory: { residentBytes: () => 73 << 20, group, collect() {} },
+    memory: { residentBytes: () => 50 << 20, group, collect() {} },
   }).start();
   const { store, storage } = world.member.state;
   expect(errorOf(world, world.put("old"))).toBeNull();
@@ -46,8 +46,11 @@ test("a full store of open accepts an overwrite, which waits for an upload and f
   pinnedBytes = 0;
   expect([errorOf(world, overwrite), growing.answered]).toEqual([null, false]);
   expect(errorOf(world, growing).message).toContain("shares with its program");
-  store.bytesOf = () => 500_000;
-  const burst = [1, 2].map(() => world.put("old", "x".repeat(400_000)));
-  expect(world.member.parts.account.pendingBytes()).toBeWithin(400_000, 500_000);
-  expect(burst.map((call) => errorOf(world, call))).toEqual([null, null]);
+  pinnedBytes = 2 << 20;
+  const calls = [world.put("old")];
+  pinnedBytes = 0;
+  calls.push(world.put("old"), send(world, "deleteRange", { key: utf8("old") }));
+  expect(calls.map((call) => errorOf(world, call))).toEqual([null, null, null]);
+  const revisions = calls.map((call) => call.response.header.revision - store.revision());
+  expect(revisions).toEqual([-2, -1, 0]);
 });

@@ -401,9 +401,9 @@ function startOpened(limitMib, memory) {
 }
 
 test("a small store of open is overwritten without end beside a large program, but not filled", () => {
-  let [ownMib, freeMib] = [40, 10];
+  let freeMib = 10;
   const group = () => ({ limitBytes: 128 * MIB, freeBytes: freeMib * MIB });
-  const memory = { residentBytes: () => ownMib * MIB, group, collect() {} };
+  const memory = { residentBytes: () => 40 * MIB, group, collect() {} };
   const world = startOpened(128, memory);
   const put = (key) => {
     world.run(100);
@@ -414,7 +414,7 @@ test("a small store of open is overwritten without end beside a large program, b
   while (count < 60 && put(`key${count}`) === null) count++;
   expect(count).toBeWithin(5, 30);
   expect(put("other").message).toContain("shares with its program");
-  [ownMib, freeMib] = [70, 22];
+  freeMib = 13;
   world.run(2000);
   // Overwrites neither wait for a write that needs room, nor keep it waiting until it times out.
   const growing = world.put("other", "x".repeat(100_000));

@@ -4,7 +4,7 @@ import type { MemoryGuard } from "../memory/memory-guard.ts";
 import type { SpaceAccount } from "./space-account.ts";
 
 export interface HistoryInMemoryParts {
-  readonly account: Pick<SpaceAccount, "historyMemoryBytes" | "use" | "pendingBytes">;
+  readonly account: Pick<SpaceAccount, "historyMemoryBytes" | "use">;
   readonly memory: MemoryGuard;
   readonly clock: Clock;
 }
@@ -79,11 +79,6 @@ export class HistoryInMemory {
   awaitsTransfer(): boolean {
     const { isExceeded, allowanceBytes } = this.#parts.memory.growth;
     return isExceeded && this.#parts.account.use().pinnedBytes >= allowanceBytes / 2;
-  }
-
-  /** Returns whether writes must wait for those before them, because their copies would not fit together. */
-  awaitsPending(): boolean {
-    return this.#parts.account.pendingBytes() > this.#parts.memory.growth.pendingBytesMax;
   }
 
   /** Other processes may fill the control group whatever this one does, so a short history never gives way to them. */

@@ -89,7 +89,6 @@ function start(given = {}, writes = []) {
       isExceeded: () => facts.exceeds === "memory",
       awaitsCollection: () => false,
       awaitsTransfer: () => false,
-      awaitsPending: () => false,
       isFullOfData: () => false,
       shouldDelay: () => facts.isGroupShort === true,
       noteRunning: mock(),

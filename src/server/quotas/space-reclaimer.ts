@@ -72,8 +72,6 @@ export class SpaceReclaimer {
   /** Returns whether all history must be kept for now. Writes are then rejected as if there were none. */
   isSuspended = (): boolean => false;
   readonly #parts: SpaceReclaimerParts;
-  /** Waiting calls that have passed the memory guard, and so need not wait for the end of its shortage. */
-  readonly #delayed = new WeakSet<object>();
   #timer: Timer | null = null;
   #isBusy = false;
   #isStopped = false;
@@ -116,8 +114,6 @@ export class SpaceReclaimer {
   canRelieve(limit: Limit | "stored values" | "group", bytes: number, call: object): boolean {
     const { account, inMemory } = this.#parts;
     if (this.#isStopped) return false;
-    if (limit === "group") this.#delayed.add(call);
-    else this.#delayed.delete(call);
     // Optional data gives way even without --compact-when-full.
     if (limit === "disk") return true;
     if (!this.#compacts()) return false;
@@ -138,7 +134,6 @@ export class SpaceReclaimer {
   /** Returns whether a write waits while the history gives way to the control group, which never rejects it. */
   awaitsGroup(call: object): boolean {
     const { store, waiting, inMemory } = this.#parts;
-    if (inMemory.awaitsPending()) return this.#compacts();
     if (inMemory.awaitsCollection() || inMemory.awaitsTransfer())
       return this.#compacts() && waiting.waitedMs(call) < DELAY_MS_MAX;
     if (!inMemory.shouldDelay() || waiting.waitedMs(call) >= DELAY_MS_MAX) return false;
@@ -221,9 +216,11 @@ export class SpaceReclaimer {
     const isForeignAlarm = hasAlarm && this.#ownAlarm() === undefined;
     const awaitsMemory = !hasAlarm && this.#mayCompact() && inMemory.isReliefExpected();
     let releasedBytes = 0;
-    waiting.settle((costBytes, call) => {
+    waiting.settle((costBytes, call, isDelayed) => {
+      // A delete waits only for its turn.
+      if (costBytes === 0) return waiting.hasDelayed ? "wait" : "retry";
       if (isForeignAlarm) return errNoSpace;
-      if (awaitsMemory && !this.#delayed.has(call) && !this.#waitsInVain(call)) return "wait";
+      if (awaitsMemory && !isDelayed && !this.#waitsInVain(call)) return "wait";
       if (hasAlarm || (compacts && !account.fitsQuota(releasedBytes + costBytes))) return "wait";
       // The account already counts the writes that were released before this one.
       if (this.awaitsDisk(call, costBytes) || this.awaitsGroup(call)) return "wait";

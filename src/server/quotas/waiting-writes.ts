@@ -28,6 +28,8 @@ interface WaitingWrite {
   readonly costBytes: number;
   readonly memoryBytes: number;
   readonly deadlineMs: number;
+  /** Whether the write only has to pause, and so need not wait for the end of a shortage. */
+  readonly isDelayed: boolean;
   readonly retry: () => void;
 }
 
@@ -43,6 +45,8 @@ const CALL_BYTES = 4096;
 const RETRIES_MAX = 1000;
 
 export class WaitingWrites {
+  /** Whether a delayed write is waiting. During `settle`, only those before the current write count. */
+  hasDelayed = false;
   readonly #parts: WaitingWritesParts;
   /** A write that has to wait again after a retry keeps its first deadline. */
   readonly #deadlinesMs = new WeakMap<object, number>();
@@ -74,6 +78,7 @@ export class WaitingWrites {
     call: UnaryCall<never>,
     costBytes: number,
     retry: (request: Request) => void,
+    isDelayed: boolean = false,
   ): void {
     const { clock, memory, timeoutMs } = this.#parts;
     // The share shrinks under pressure, but the queue must still hold what the log would accept.
@@ -89,22 +94,25 @@ export class WaitingWrites {
     call.keepRequest?.(kept);
     const memoryBytes = CALL_BYTES + messageBytes(kept);
     this.#memoryBytes += memoryBytes;
-    this.#writes.push({ call, costBytes, memoryBytes, deadlineMs, retry: () => retry(kept) });
+    this.#push({ call, costBytes, memoryBytes, deadlineMs, isDelayed, retry: () => retry(kept) });
   }
 
   /** Fails the writes that were canceled or have timed out, and lets `decide` judge the others, oldest first. */
-  settle(decide: (costBytes: number, call: object) => EtcdError | "retry" | "wait"): void {
+  settle(
+    decide: (costBytes: number, call: object, isDelayed: boolean) => EtcdError | "retry" | "wait",
+  ): void {
     const nowMs = this.#parts.clock.monotonicMs();
     const writes = this.#writes;
     this.#writes = [];
+    this.hasDelayed = false;
     let retries = 0;
     for (const write of writes) {
       const expired = nowMs >= write.deadlineMs ? errTimeout : null;
       const outcome = write.call.aborted
         ? errContextCanceled
-        : (expired ?? decide(write.costBytes, write.call));
+        : (expired ?? decide(write.costBytes, write.call, write.isDelayed));
       if (outcome === "wait" || (outcome === "retry" && retries++ >= RETRIES_MAX)) {
-        this.#writes.push(write);
+        this.#push(write);
         continue;
       }
       this.#memoryBytes -= write.memoryBytes;
@@ -113,6 +121,11 @@ export class WaitingWrites {
       if (outcome === "retry") write.retry();
       else write.call.fail(outcome);
     }
+  }
+
+  #push(write: WaitingWrite): void {
+    this.#writes.push(write);
+    this.hasDelayed ||= write.isDelayed;
   }
 }
 

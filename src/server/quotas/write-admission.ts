@@ -44,7 +44,7 @@ export interface WriteAdmissionParts extends RewrittenState {
 }
 
 export interface WriteKind<Request> {
-  readonly method: "Put" | "Txn" | "LeaseGrant";
+  readonly method: "Put" | "DeleteRange" | "Txn" | "LeaseGrant";
   /** Returns the most bytes that the request itself adds to the database. */
   readonly costOf: (request: Request) => number;
   /** Serves the request from the beginning. */
@@ -95,6 +95,7 @@ export class WriteAdmission {
     if (kind.method !== "LeaseGrant" && proposer.isRepeat(call.context)) return waiter;
     const rewrittenBytes = demands?.rewrittenBytes ?? 0;
     const bytes = kind.costOf(request) + rewrittenBytes;
+    if (this.holdsInOrder(kind, request, call)) return null;
     const shortage = bytes === 0 ? null : this.#shortageOf(request, call, bytes, rewrittenBytes);
     if (shortage !== null) {
       this.#holdOrFail(shortage, bytes, kind, request, call);
@@ -109,6 +110,19 @@ export class WriteAdmission {
     const mustReserve =
       rewrittenBytes > 0 || bytes >= LARGE_WRITE_BYTES || this.#parts.disks.isTight();
     return mustReserve ? new ReservedSpace(admitted, account, bytes, rewrittenBytes) : admitted;
+  }
+
+  /** Queues a write of `open` behind the delayed ones, because its program may not have awaited those. */
+  holdsInOrder<Request extends object>(
+    kind: WriteKind<Request>,
+    request: Request,
+    call: UnaryCall<never>,
+  ): boolean {
+    const { waiting, memory, account } = this.#parts;
+    if (!memory.sharesMemory || !waiting.hasDelayed || !account.limits.compactsWhenFull)
+      return false;
+    this.#holdOrFail(GROUP_SHORT, kind.costOf(request), kind, request, call);
+    return true;
   }
 
   /** Returns the demands of a put, or null if it has none. */
@@ -189,12 +203,13 @@ export class WriteAdmission {
       call.fail(shortage.error);
       return;
     }
-    waiting.add(request, call, bytes, (kept) => {
+    const retry = (kept: Request): void => {
       // The member may have been fenced, or have found corruption, while the write waited.
       const rejection = serving.check(kind.method);
       if (rejection === null) kind.retry(kept, call);
       else call.fail(rejection);
-    });
+    };
+    waiting.add(request, call, bytes, retry, shortage === GROUP_SHORT);
     reclaimer.wake();
   }
 }

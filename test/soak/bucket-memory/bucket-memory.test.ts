@@ -20,8 +20,6 @@ test.each([
     const project = await createProject();
     try {
       const task = drawTask(1, { ...cell, limitMib: 256, history: "fill", values: [200_000, 1] });
-      // A long stream of overwrites depends on the speed of the machine, so only `main.ts` runs one.
-      task.overwriteRounds = 1;
       expect((await runTrial(project, task, 0)).writtenMb[0]).toBeGreaterThan(10);
     } finally {
       rmSync(project, { recursive: true });

@@ -4,7 +4,6 @@ import { open } from "cairn-kv";
 
 const { step, size, history, ownMib, valueBytes, keyCount, writeCount, batch, retention, isClean } =
   JSON.parse(process.argv[2]);
-const { overwriteRounds = Infinity } = JSON.parse(process.argv[2]);
 const WRITERS = 6;
 globalThis.own = Buffer.alloc(ownMib << 20, 1);
 const kv = await open("s3://bucket/store", { history: retention, timeout: 120_000 });
@@ -54,7 +53,7 @@ async function watchHistory() {
 /** Overwrites every second key, which leaves the pages of the database half empty. */
 async function overwrite() {
   const puts = [];
-  for (let cursor = "", round = 0; cursor !== null && round < overwriteRounds; round++) {
+  for (let cursor = ""; cursor !== null; ) {
     const page = kv.list("k/", { keysOnly: true, limit: 2 * WRITERS * batch, cursor });
     let count = 0;
     for await (const { key } of page) if (count++ % 2 === 0) puts.push(key);

@@ -57,6 +57,7 @@ async function runStep(project, bucket, limitMib, task) {
   let peakMib = 0;
   const sampler = setInterval(() => {
     peakMib = Math.max(peakMib, Math.round(group.anonymousBytes() / MIB));
+    if (group.hasKilled()) child.kill("SIGKILL");
   }, 20);
   const errors = child.stderr.text();
   const { value } = await child.stdout.getReader().read();
