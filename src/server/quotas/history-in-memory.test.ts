@@ -460,6 +460,8 @@ test("a store of open sends no response that would fill the control group in its
     return errorOf(world, call)?.message ?? null;
   };
   expect(list(5)).toBeNull();
-  freeMib = 10;
+  freeMib = 24;
   expect([list(5), list(4)]).toEqual([expect.stringContaining("in pages"), null]);
+  freeMib = 10;
+  expect([list(3), list(2)]).toEqual([expect.stringContaining("in pages"), null]);
 });
