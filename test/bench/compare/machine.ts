@@ -1,7 +1,7 @@
 /** What a run's figures belong to: the machine with its disk, the two programs and the day. */
 import { readFileSync } from "node:fs";
 import { cpus, totalmem } from "node:os";
-import { cairnCommand } from "../../support/cairn-command.ts";
+import { cairnBinary, cairnCommand } from "../../support/cairn-command.ts";
 import { referenceProgram, repositoryDirectory } from "../../support/reference.ts";
 import type { RunPlan } from "./run.ts";
 
@@ -13,7 +13,16 @@ export function etcdVersion(): string {
   return /etcd Version: (\S+)/.exec(output([referenceProgram("etcd"), "--version"]))![1]!;
 }
 
-export function aboutRun({ rounds, directory }: RunPlan): string {
+export function digestsOf(aot: string | undefined): Record<string, string> {
+  const paths = { etcd: referenceProgram("etcd"), cairn: cairnBinary(), aot };
+  return Object.fromEntries(
+    Object.entries(paths).flatMap(([name, path]) =>
+      path ? [[name, Bun.SHA256.hash(readFileSync(path), "hex")]] : [],
+    ),
+  );
+}
+
+export function aboutRun({ directory }: RunPlan): string {
   const disk = JSON.parse(
     output([...cairnCommand("bench"), "disk", directory, "--json", "--seconds", "3"]),
   ) as { in_memory: boolean; series: DiskSeries[] };
@@ -25,12 +34,11 @@ export function aboutRun({ rounds, directory }: RunPlan): string {
     `Measured on ${new Date().toISOString().slice(0, 10)}: cairn at ${commit.trim()} beside etcd ${etcdVersion()}.`,
     `Machine: ${cpus().length} cores (${cpus()[0]!.model}), ${memory} GiB of memory,`,
     `${place} whose fdatasync takes ${sync["50"]} ms (p50) and ${sync["99"]} ms (p99).`,
-    rounds === 1 ? "Figures are from a single round." : `Figures are medians of ${rounds} rounds.`,
   ].join("\n");
 }
 
-/** Returns a function that describes how much CPU time the hypervisor has withheld since this call. */
-export function watchStealTime(): () => string {
+/** Returns a function that gives the percentage of CPU time that the hypervisor has withheld since this call. */
+export function watchStealTime(): () => number {
   const read = () => {
     const [user, nice, system, , , irq, softirq, steal] = readFileSync("/proc/stat", "latin1")
       .split(/\s+/)
@@ -42,8 +50,7 @@ export function watchStealTime(): () => string {
   return () => {
     const after = read();
     const stolen = after.stolen - before.stolen;
-    const percent = Math.round((100 * stolen) / (stolen + after.used - before.used));
-    return `The hypervisor withheld ${percent} % of the requested CPU time.`;
+    return Math.round((1000 * stolen) / Math.max(1, stolen + after.used - before.used)) / 10;
   };
 }
 

@@ -2,7 +2,7 @@
  * `npm run bench:compare`: the same work on a real etcd and on cairn, in turns. A whole run writes the tables of
  * docs/benchmarks.md; `--help` describes shorter runs.
  */
-import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import { mkdirSync, readFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { parseArgs } from "node:util";
@@ -11,21 +11,13 @@ import { AOT_TARGET, isOwn } from "../../../build/targets.ts";
 import { isolate } from "../../support/faults/system.ts";
 import { repositoryDirectory } from "../../support/reference.ts";
 import { DEGRADED_SCENARIOS } from "./degraded/scenarios.ts";
-import { aboutRun, etcdVersion, watchStealTime } from "./machine.ts";
-import { readmeText } from "./readme.ts";
-import {
-  degradedText,
-  newerPublishedEtcd,
-  replaceGenerated,
-  reportText,
-  TABLE_HEAD,
-  tableLines,
-} from "./report.ts";
-import { type Result, type RunPlan, runAll } from "./run.ts";
-import { type Measurement, SCENARIOS } from "./workloads.ts";
+import { aboutRun, digestsOf, etcdVersion } from "./machine.ts";
+import { describeRounds, publish, type StoredRun, storeRun } from "./published.ts";
+import { newerPublishedEtcd, TABLE_HEAD, tableLines } from "./report.ts";
+import { type RunPlan, resultOf, runAll } from "./run.ts";
+import { SCENARIOS } from "./workloads.ts";
 
 const PAGE = join(repositoryDirectory, "docs", "benchmarks.md");
-const README = join(repositoryDirectory, "README.md");
 const ALL = [...SCENARIOS, ...DEGRADED_SCENARIOS];
 const [HEALTHY, DEGRADED, NAMES] = [SCENARIOS, DEGRADED_SCENARIOS, ALL].map((scenarios) =>
   scenarios.map(({ name }) => name),
@@ -35,8 +27,9 @@ const HELP = `npm run bench:compare -- [options]
 
 Runs the same work on etcd and on cairn in turns and compares them. Needs the reference programs: CAIRN_REFERENCE_DIR,
 or npm run fetch-reference. The slow disk needs strace. A whole run takes about 90 minutes and 40 GB of disk space.
-It also builds and measures the AOT executable, and writes the tables of docs/benchmarks.md and the README. A run with
---quick or --only, or with an older etcd than that of the tables, just prints its results. The scenario pods reads
+It also builds and measures the AOT executable, stores its results, and writes the tables of docs/benchmarks.md and the
+README. A run without --etcd-build, with --quick, --rounds or --only, or with an older etcd than that of the tables,
+just prints its results. The scenario pods reads
 through RangeStream, or in pages if etcd is older than 3.7.
 
 The scenarios with degraded links and disks need root, and add about 10 minutes. --only degraded runs all of them, and
@@ -46,6 +39,8 @@ writes their table.
   --only NAMES  run only these scenarios, separated by commas:
                 ${HEALTHY.join(", ")}
                 degraded: ${DEGRADED.join(", ")}
+  --etcd-build TEXT
+                sentences that say where the etcd executable comes from, which are printed with the tables
   --aot PATH    measure this AOT executable too, instead of building one for a whole run
   --rounds N    how often each measurement is repeated (3)
   --dir PATH    where the members have their data (a temporary folder)
@@ -55,6 +50,7 @@ const { values } = parseArgs({
   options: {
     quick: { type: "boolean", default: false },
     only: { type: "string" },
+    "etcd-build": { type: "string" },
     aot: { type: "string" },
     rounds: { type: "string" },
     dir: { type: "string", default: tmpdir() },
@@ -73,8 +69,7 @@ function planOf(): RunPlan {
     (IS_ROOT ? NAMES : HEALTHY);
   const unknown = names.find((name) => !NAMES.includes(name));
   if (unknown !== undefined) fail(`there is no scenario "${unknown}"; use ${NAMES.join(", ")}`);
-  const rounds =
-    values.rounds ?? (values.quick || names.every((name) => DEGRADED.includes(name)) ? "1" : "3");
+  const rounds = values.rounds ?? (values.quick ? "1" : "3");
   if (!/^[1-9][0-9]{0,3}$/.test(rounds)) fail("--rounds must be a whole number from 1 to 9999");
   return {
     scenarios: ALL.filter(({ name }) => names.includes(name)),
@@ -93,9 +88,12 @@ async function main(): Promise<void> {
     isolate();
   } else if (values.only === undefined)
     console.log("The degraded scenarios are skipped, because they need root.");
-  const refusal =
-    newer &&
-    `The tables are not replaced, because they compare with etcd ${newer}, and this is ${etcdVersion()}.`;
+  const etcdBuild = values["etcd-build"] ?? "";
+  const reason =
+    (newer && `they compare with etcd ${newer}, and this is ${etcdVersion()}`) ||
+    (etcdBuild === "" && "--etcd-build does not describe the etcd executable") ||
+    ((values.quick || plan.rounds !== 3) && "they need three full rounds");
+  const refusal = reason && `The tables are not replaced, because ${reason}.`;
   if (refusal) console.log(refusal);
   const isWhole = values.only === undefined && !values.quick;
   const aot =
@@ -103,16 +101,21 @@ async function main(): Promise<void> {
   mkdirSync(plan.directory, { recursive: true });
   const about = aboutRun(plan);
   if (values.quick) console.log("All durations and sizes are a tenth of those that the rows name.");
-  console.log(`${about}\n\n${TABLE_HEAD}`);
-  const describeSteal = watchStealTime();
-  const results = new Map<Measurement, Result>();
+  console.log(`${about}\n${etcdBuild}\n\n${TABLE_HEAD}`);
+  const run: StoredRun = {
+    about,
+    etcdVersion: etcdVersion(),
+    etcdBuild,
+    digests: digestsOf(aot),
+    rounds: {},
+  };
   let failures = 0;
   await runAll(
     { ...plan, aot: aot && resolve(aot) },
     {
-      onResult(measurement, result) {
-        results.set(measurement, result);
-        console.log(tableLines(measurement, result).join("\n"));
+      onResult(measurement, rounds) {
+        run.rounds[measurement.name] = rounds;
+        console.log(tableLines(measurement, resultOf(rounds)).join("\n"));
       },
       onFailure(where, failure) {
         failures++;
@@ -120,24 +123,15 @@ async function main(): Promise<void> {
       },
     },
   );
-  const steal = describeSteal();
-  console.log(`\n${steal}`);
-  const write = (path: string, text: string, command?: string): void => {
-    if (results.size === 0 || values.quick || refusal) return;
-    writeFileSync(path, replaceGenerated(readFileSync(path, "utf8"), text, command));
-    console.log(`written: ${path}`);
-  };
+  console.log(`\n${describeRounds(run.rounds)}`);
+  const hasDegraded = DEGRADED_SCENARIOS.every((scenario) => plan.scenarios.includes(scenario));
   if (refusal) console.log(refusal);
-  if (isWhole) {
-    write(PAGE, reportText(`${about} ${steal}`, results));
-    write(README, readmeText(etcdVersion(), results));
-  }
-  if (DEGRADED_SCENARIOS.every((scenario) => plan.scenarios.includes(scenario))) {
-    write(
-      PAGE,
-      degradedText(`${aboutRun({ ...plan, rounds: 1 })} ${steal}`, results),
-      "the degraded comparison",
+  else if (Object.keys(run.rounds).length > 0) {
+    const tables = ([isWhole && "healthy", hasDegraded && "degraded"] as const).filter(
+      (each) => each !== false,
     );
+    for (const table of tables) storeRun(table, run);
+    tables.forEach(publish);
   }
   if (failures > 0) fail(`${failures} measurements failed`);
 }

@@ -89,12 +89,13 @@ function factorOf(result: Result, { key, isRate, isCount }: Row): string {
   if (isCount) return result.cairn[key]! > result.etcd[key]! ? "**more**" : "";
   const oriented = (ratio: number) => (isRate ? ratio : 1 / ratio);
   const factor = oriented(result.cairn[key]! / result.etcd[key]!);
+  if (!Number.isFinite(factor)) return "";
   const range = result.spread[key]!.map(oriented).sort((a, b) => a - b);
   const [text, low, high] = [factor, ...range].map((value) =>
     figure(value, value < 2 ? 2 : value < 100 ? 1 : 0),
   );
   const shown = factor < 1 && text !== "1.00" ? `**${text}**` : text!;
-  return result.rounds === 1 ? shown : `${shown} (${low}–${high})`;
+  return result.rounds === 1 || !range.every(Number.isFinite) ? shown : `${shown} (${low}–${high})`;
 }
 
 /** Returns the version of etcd in the page's tables if it is newer than `version`. */

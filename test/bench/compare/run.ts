@@ -3,6 +3,8 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { Cluster, writeCertificates } from "./cluster.ts";
 import type { Figures } from "./load.ts";
+import { watchStealTime } from "./machine.ts";
+import { type Round, runRounds, type Store } from "./rounds.ts";
 import type { Measurement, Scenario } from "./workloads.ts";
 
 export interface RunPlan {
@@ -26,16 +28,14 @@ export interface Result {
 }
 
 export interface RunListener {
-  onResult(measurement: Measurement, result: Result): void;
+  onResult(measurement: Measurement, rounds: Round[]): void;
   /** A measurement that could not be made; the run goes on with the next one. */
   onFailure(where: string, failure: unknown): void;
 }
 
-type Store = "etcd" | "cairn" | "aot";
-
-/** The scenarios with a single round measure slow links and disks, and run only the default executable. */
-function storesOf({ aot }: RunPlan, { hasOneRound }: Scenario): Store[] {
-  return aot === undefined || hasOneRound ? ["etcd", "cairn"] : ["etcd", "cairn", "aot"];
+/** The scenarios with their own number of rounds measure slow links and disks, and run only the default executable. */
+function storesOf({ aot }: RunPlan, { rounds }: Scenario): Store[] {
+  return aot === undefined || rounds !== undefined ? ["etcd", "cairn"] : ["etcd", "cairn", "aot"];
 }
 
 export async function runAll(plan: RunPlan, listener: RunListener): Promise<void> {
@@ -113,18 +113,27 @@ async function measureInTurns(
   runRound: (kind: Store, measurement: Measurement) => Promise<Figures>,
 ): Promise<void> {
   for (const measurement of scenario.measurements) {
-    const figures: Record<Store, Figures[]> = { etcd: [], cairn: [], aot: [] };
     let kind: Store = "etcd";
     try {
-      for (let round = 0; round < (scenario.hasOneRound ? 1 : plan.rounds); round++) {
-        for (kind of storesOf(plan, scenario))
-          figures[kind].push(await runRound(kind, measurement));
-      }
-      listener.onResult(measurement, summarize(figures.etcd, figures.cairn, figures.aot));
+      const rounds = await runRounds(
+        Math.min(plan.rounds, scenario.rounds ?? Infinity),
+        async () => {
+          const readWithheld = watchStealTime();
+          const figures: Partial<Record<Store, Figures>> = {};
+          for (kind of storesOf(plan, scenario)) figures[kind] = await runRound(kind, measurement);
+          return { withheldPercent: readWithheld(), ...figures };
+        },
+      );
+      listener.onResult(measurement, rounds);
     } catch (failure) {
       listener.onFailure(`${measurement.name}, ${kind}`, failure);
     }
   }
+}
+
+export function resultOf(rounds: readonly Round[]): Result {
+  const of = (kind: Store) => rounds.flatMap((round) => (!round.isDiscarded && round[kind]) || []);
+  return summarize(of("etcd"), of("cairn"), of("aot"));
 }
 
 export function summarize(

@@ -57,8 +57,8 @@ export interface Scenario extends Pick<ClusterOptions, "Host" | "flags"> {
   /** Whether every round gets a cluster that has just started. */
   readonly isCold?: boolean;
   readonly isMutualTls?: boolean;
-  /** Whether a round takes so long that it is not repeated. */
-  readonly hasOneRound?: boolean;
+  /** Maximum number of rounds, if they take too long for the usual number. */
+  readonly rounds?: number;
   readonly measurements: readonly Measurement[];
   prepare?(cluster: Cluster, scale: number): Promise<void>;
 }

@@ -22,6 +22,7 @@ class Operations {
   figures(): Figures {
     const sorted = this.#latenciesMs.sort((a, b) => a - b);
     return {
+      successes: this.#successes,
       perSecond: (this.#successes * 1000) / (performance.now() - this.#startMs),
       p99Ms: sorted[Math.ceil(sorted.length * 0.99) - 1]!,
     };

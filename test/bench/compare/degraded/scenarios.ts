@@ -1,4 +1,4 @@
-/** The scenarios that `--only degraded` selects. Each runs once, on a new cluster of three members. */
+/** The scenarios that `--only degraded` selects. Each round runs on a new cluster of three members. */
 import { NetworkHost } from "../../../support/faults/network-host.ts";
 import type { Measurement, Row, Scenario } from "../workloads.ts";
 import { CpuHost, VolumeHost } from "./hosts.ts";
@@ -21,7 +21,7 @@ function scenario(
   { rows = COMMON_ROWS, ...options }: Partial<Scenario> & { rows?: readonly Row[] } = {},
 ): Scenario {
   const measurements = [{ name: title, rows, measure }];
-  return { name, members: 3, isCold: true, hasOneRound: true, measurements, ...options };
+  return { name, members: 3, isCold: true, rounds: 1, measurements, ...options };
 }
 
 export const DEGRADED_SCENARIOS: readonly Scenario[] = [
@@ -55,12 +55,14 @@ export const DEGRADED_SCENARIOS: readonly Scenario[] = [
   scenario("tls-storm", "1,000 TLS clients connect at once", situations.tlsStorm, {
     Host: CpuHost,
     isMutualTls: true,
+    rows: [{ key: "successes", unit: "clients served", digits: 0, isRate: true }, ...COMMON_ROWS],
   }),
   scenario(
     "leader-disk",
     "the leader's syncs take 1.2 s",
     situations.oneSlowMember("leader", "disk"),
-    { rows: [...COMMON_ROWS, KEPT] },
+    // Whether etcd holds an election here is a matter of chance.
+    { rows: [...COMMON_ROWS, KEPT], rounds: 3 },
   ),
   scenario(
     "follower-disk",

@@ -1,0 +1,52 @@
+import { expect, test } from "bun:test";
+import { cpSync, mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { repositoryDirectory } from "../../support/reference.ts";
+import { generatedPages, storeRun } from "./published.ts";
+import { runRounds } from "./rounds.ts";
+
+test.each([
+  [
+    [0, 5, 1],
+    [0, 5, 1],
+  ],
+  [
+    [0, 6, 1, 2],
+    [0, 1, 2],
+  ],
+  [
+    [9, 30, 1, 20, 8],
+    [9, 1, 8],
+  ],
+])("of rounds with %j percent withheld, %j count", async (withheld, kept) => {
+  let count = 0;
+  const rounds = await runRounds(3, async () => ({ withheldPercent: withheld[count++] ?? 0 }));
+  expect(count).toBe(withheld.length);
+  expect(rounds.flatMap((each) => (each.isDiscarded ? [] : each.withheldPercent))).toEqual(kept);
+});
+
+test("a table shows the stored rounds that count, and no infinite factor", () => {
+  using stack = new DisposableStack();
+  const root = stack.adopt(mkdtempSync(join(tmpdir(), "cairn-tables-")), (path) =>
+    rmSync(path, { recursive: true }),
+  );
+  cpSync(join(repositoryDirectory, "docs/benchmarks.md"), join(root, "docs/benchmarks.md"));
+  const round = (key, etcd, cairn) => ({
+    withheldPercent: 1,
+    etcd: { [key]: etcd, p99Ms: 1 },
+    cairn: { [key]: cairn, p99Ms: 1 },
+  });
+  const rounds = {
+    "a new member at 20 Mbit/s, beside 600 puts/s": [round("seconds", Infinity, 20)],
+    "1,000 TLS clients connect at once": [
+      { ...round("successes", 0, 900), withheldPercent: 40, isDiscarded: true },
+      round("successes", 0, 46),
+    ],
+  };
+  storeRun("degraded", { about: "", etcdBuild: "A local build.", rounds }, root);
+  const [[, page]] = generatedPages("degraded", root);
+  expect(page).toContain("| seconds to catch up | ∞ | 20.0 |  |");
+  expect(page).toContain("| clients served | 0 | 46 |  |");
+  expect(page).toMatch(/at most 1 % .* the 2 rounds .* Repeated rounds: 1.\nA local build./);
+});
