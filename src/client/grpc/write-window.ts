@@ -1,5 +1,5 @@
 /** Limits the bytes of the writes in flight to a member that shares its program's memory. The others wait in order. */
-import { errContextCanceled, errContextDeadlineExceeded } from "../../api/index.ts";
+import { type EtcdError, errContextCanceled, errContextDeadlineExceeded } from "../../api/index.ts";
 import type { Clock } from "../../io/index.ts";
 import type { Deadline } from "../calls/cluster-caller.ts";
 
@@ -23,7 +23,7 @@ export class WriteWindow {
     }
     if (signal?.aborted) return Promise.reject(errContextCanceled);
     return new Promise((resolve, reject) => {
-      const settle = (error?: Error): void => {
+      const settle = (error?: EtcdError): void => {
         this.#waiters.delete(settle);
         timer?.cancel();
         signal?.removeEventListener("abort", abort);

@@ -122,9 +122,9 @@ export class MemberArchive {
       restart: mayTakeOver ? () => running.end({ kind: "take-over" }) : undefined,
     });
     const place = comparePlaces(archive, member, logger, () => archiver.timeline());
-    const { store, pacing } = this.#opened!;
+    const { store } = this.#opened!;
     const { memory } = member.parts;
-    if (memory.sharesMemory) pacing.onTurn = () => memory.note();
+    if (memory.sharesMemory) archive.tools.onStep = () => memory.note();
     const access = new AccessCheck(archive, store, logger);
     feed.show({
       lagSeconds: () => archiver.lagSeconds(),

@@ -23,8 +23,6 @@ export interface ArchivePlace {
 }
 
 export interface OpenedArchive {
-  /** `onTurn` is called between the steps of long work, which leave garbage behind. */
-  readonly pacing: { onTurn?: () => void };
   readonly files: ArchiveFiles;
   readonly store: EncryptedStore;
   /** Id of the key for new objects; null if they are not encrypted. */
@@ -55,11 +53,7 @@ export async function openArchiveAt(
   if (typeof source === "string") return source;
   const keys = source === null ? null : await KeyList.open(source, clock, logger);
   if (typeof keys === "string") return `--archive-key-${source!.kind}: ${keys}`;
-  const pacing: OpenedArchive["pacing"] = {};
-  const nextTurn = (): Promise<void> => {
-    pacing.onTurn?.();
-    return new Promise((resolve) => clock.soon(resolve));
-  };
+  const nextTurn = (): Promise<void> => new Promise((resolve) => clock.soon(resolve));
   const memory = isCommand
     ? restoreMemory({ memory: processMemory(), memoryLimitBytes: systemLimit() })
     : undefined;
@@ -72,10 +66,5 @@ export async function openArchiveAt(
   };
   const retrying = new RetryingStore(plain, clock, tools.random, onTransientError);
   const store = new EncryptedStore(retrying, keys, tools);
-  return {
-    files: new ArchiveFiles(store, tools, clock),
-    store,
-    pacing,
-    keyId: keys?.ids().at(-1) ?? null,
-  };
+  return { files: new ArchiveFiles(store, tools, clock), store, keyId: keys?.ids().at(-1) ?? null };
 }

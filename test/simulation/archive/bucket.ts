@@ -81,7 +81,7 @@ export class Bucket {
       process,
       process.random(),
     );
-    return new ArchiveFiles(store, this.#tools, process);
+    return new ArchiveFiles(store, { ...this.#tools }, process);
   }
 
   /** Returns the archive as it would be if no member had removed any history. Null if none did. */

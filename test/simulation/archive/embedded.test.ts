@@ -55,3 +55,12 @@ test("a stop whose audit never ends records the last revision, and warns of no l
     expect(marks.at(-1).revision).toBe(revision);
     expect(run.trace.filter((line) => line.includes("may lack writes"))).toEqual([]);
   }));
+
+test("the archive's own work makes the member check its memory", () =>
+  runOpened(async (run) => {
+    const member = await run.start();
+    const callers = [];
+    member.member.parts.memory.note = () => callers.push(new Error().stack);
+    await run.write(member);
+    expect(callers.join()).toContain("paced");
+  }));
