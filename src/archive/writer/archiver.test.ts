@@ -141,6 +141,23 @@ test("an archive is refused that was copied to a store that overwrites objects",
   await expect(log.files.prepare()).rejects.toThrow("ignores conditional writes");
 });
 
+test.each([
+  ["the only copy continues", true, 2],
+  ["a backup is suspended", false, 1],
+])("if the store begins to overwrite objects, %s", async (_name, archiveIsOnlyCopy, index) => {
+  const fixture = new ArchiveFixture();
+  const { log, store } = fixture;
+  const member = new ArchivingMember(log, null, { archiveIsOnlyCopy });
+  member.isLeading = true;
+  fixture.write(member);
+  await log.advance(5000);
+  store.faults = { ignoresConditions: true };
+  await expect(log.files.prepare()).rejects.toThrow("ignores conditional writes");
+  fixture.write(member);
+  await log.advance(5000);
+  expect(await fixture.archived()).toBe(index);
+});
+
 test("the database of an instance that is replaced meanwhile does not count", async () => {
   const fixture = new ArchiveFixture();
   const { log } = fixture;

@@ -2,20 +2,27 @@
 import { afterAll, beforeAll, expect, test } from "bun:test";
 import { mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
+import { encodeLeaseGrantRequest, encodePutRequest } from "../../../src/api/index.ts";
+import { ArchiveFixture } from "../../../src/archive/testing/archive-fixture.ts";
+import { ArchivingMember } from "../../../src/archive/testing/archived-log.ts";
+import { utf8 } from "../../../src/base/bytes.ts";
+import { ENTRY_COMMAND } from "../../../src/base/entry-kind.ts";
 import { executablePath } from "../../../src/client/embed/executable-path.ts";
 import { startMember } from "../../../src/client/embed/index.ts";
+import { CommandKind } from "../../../src/state/machine/index.ts";
+import { commandOf } from "../../../src/state/machine/testing/machine-fixture.ts";
 import { WAIT_MS } from "../../support/limits.ts";
 import { long } from "../../support/marks.ts";
 import { until } from "../../support/until.ts";
 import { GcsStandIn } from "./gcs-stand-in.ts";
 import { BUCKET } from "./s3-server.ts";
 
+const bucket = new GcsStandIn();
 let directory;
 let writable;
 let readOnly;
 
 beforeAll(() => {
-  const bucket = new GcsStandIn();
   const serve = (fetch) => Bun.serve({ hostname: "127.0.0.1", port: 0, idleTimeout: 0, fetch });
   writable = serve((request) => bucket.respond(request));
   readOnly = serve((request) =>
@@ -54,6 +61,27 @@ test("a write and a missing store fail, and name the remedy", async () => {
   const [put, get] = await Promise.all([ctl("none", "put a 1"), ctl("none", "get a")]);
   expect(put).toMatchObject({ code: 128, errors: expect.stringContaining("through the program") });
   expect(get).toMatchObject({ code: 1, errors: expect.stringContaining("not contain a store") });
+});
+
+test("a key that is past its TTL is still read, at the archived revision", async () => {
+  const { log, store, clock } = new ArchiveFixture();
+  // The simulated clock is years behind the real one.
+  const grant = { ID: 7n, TTL: 60, start_ms: clock.wallMs() };
+  const commands = [
+    commandOf(CommandKind.deadlineGrant, 1, encodeLeaseGrantRequest, grant),
+    commandOf(CommandKind.put, 2, encodePutRequest, { key: utf8("a"), lease: 7n }),
+  ];
+  for (const [at, data] of commands.entries())
+    log.apply({ index: at + 1, term: 1, kind: ENTRY_COMMAND, data });
+  Object.assign(new ArchivingMember(log), { isLeading: true, appliedIndex: commands.length });
+  await log.advance(5000);
+  for (const { name, bytes, modifiedMs } of await store.list("")) {
+    const resource = { name: `old/${name}`, size: `${bytes}`, timeCreated: new Date(modifiedMs) };
+    bucket.objects.set(resource.name, { bytes: await store.read(name), resource });
+  }
+  const { output, errors } = await ctl("old", "get a -w json");
+  expect(errors).toContain("past their TTL");
+  expect(JSON.parse(output)).toMatchObject({ header: { revision: 2 }, count: 1 });
 });
 
 long.describe("a bucket as an endpoint", () => {

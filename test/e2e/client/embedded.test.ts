@@ -1,5 +1,5 @@
 // Members inside a program: cairn-kv/member and cairn-kv/testing.
-import { expect } from "bun:test";
+import { expect, test as quickTest } from "bun:test";
 import { cpSync, existsSync, mkdtempSync, readdirSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -142,7 +142,7 @@ test("a cluster heals and stops while a test has replaced the timers and fetch",
   expect(await new Response(child.stdout).text()).toBe("stopped\n");
 });
 
-test("only pages of this machine, or those that the flags allow, reach a member", async () => {
+quickTest("only pages of this machine, or those that the flags allow, reach a member", async () => {
   await using member = await startMember();
   await using listed = await startMember({ flags: { cors: "https://app.example" } });
   const write = async ({ url }, headers) => {

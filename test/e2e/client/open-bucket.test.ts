@@ -1,8 +1,10 @@
 // `open` only checks a bucket, and the first call takes its store over.
 import { afterAll, beforeAll, beforeEach, expect, spyOn, test } from "bun:test";
 import { readFileSync, rmSync } from "node:fs";
+import { BUCKET_UNAVAILABLE } from "../../../src/base/embedding.ts";
 import { startMember } from "../../../src/client/embed/index.ts";
 import { open } from "../../../src/client/embed/main.ts";
+import { startPrivateMember } from "../../../src/client/embed/private-member.ts";
 import { long, needs } from "../../support/marks.ts";
 import { repositoryDirectory } from "../../support/reference.ts";
 import { PROC } from "../../support/requirements.ts";
@@ -59,6 +61,15 @@ function holdTakeover() {
   intercept = (kind) => (kind === "LIST" ? promise : undefined);
   return resolve;
 }
+
+test("a takeover that nobody awaits ends before its retries are used up", async () => {
+  const member = await startPrivateMember({ archive: location }, { isAwaited: () => false });
+  intercept = () => new Response("", { status: 503 });
+  const { message } = await failureOf(member.takeOver());
+  await member.release();
+  // A member that gives up by itself also names the failed request.
+  expect(message).toBe(BUCKET_UNAVAILABLE);
+});
 
 long.describe("open on a bucket", () => {
   let project;
