@@ -39,7 +39,8 @@ export async function refuseForgottenForce(
     "--force-new-cluster is still set from the previous start, and would remove the members that " +
       "were added since, although they had a leader. No data was changed. Remove the flag or " +
       "ETCD_FORCE_NEW_CLUSTER, and start again. Until the member has started without it, " +
-      "the flag stays refused",
+      "the flag stays refused. If this directory is a copy of a running member, keep the flag instead, " +
+      "and delete member/forced and member/forced.refused in the copy",
   );
 }
 
