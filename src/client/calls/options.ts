@@ -145,6 +145,8 @@ export interface CallOptions {
   readonly mayRepeat?: boolean;
   /** Set by `ClusterCaller` for the attempts of a write. @internal */
   readonly idempotentWrite?: IdempotentWrite | undefined;
+  /** Set by `SocketCaller` for a write that counts toward its window. @internal */
+  readonly isPaced?: boolean;
   /** The request names revisions of this generation of the store, and is not sent to another one. @internal */
   readonly generation?: number | undefined;
   /** A proxy sends the request for a client of etcd, which the member must not take for cairn's. @internal */

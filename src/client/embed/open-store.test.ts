@@ -134,9 +134,9 @@ async function serve(handler) {
 
 test("while memory is short, writes wait in order for the window, and reads do not", async () => {
   const pending = [];
-  await serve((name, { key }, call) => {
+  await serve((name, { key = [] }, call) => {
     received.push(name + Buffer.from(key));
-    if (name === "Range") call.answer({});
+    if (name === "Range" || name === "Txn") call.answer({});
     else pending.push(call);
   });
   await kv.get("0");
@@ -152,12 +152,13 @@ test("while memory is short, writes wait in order for the window, and reads do n
   ];
   failureOf(kv.delete("6"));
   await kv.get("7");
+  await failureOf(kv.getMany(["8", "9"]));
   canceler.abort();
   expect(await Promise.all(puts.slice(2, 4))).toMatchObject([
     { code: "TIMEOUT", mayHaveHappened: false },
     { code: "CANCELED", mayHaveHappened: false },
   ]);
-  expect(received.splice(0)).toEqual(["Range0", "Put1", "Put2", "Range7"]);
+  expect(received.splice(0)).toEqual(["Range0", "Put1", "Put2", "Range7", "Txn"]);
   for (const call of pending) call.finish(GrpcCode.InvalidArgument, "invalid");
   await until(() => received.length === 2);
   expect(received).toEqual(["Put5", "DeleteRange6"]);

@@ -8,7 +8,8 @@ test.each([
   [128, 1, { measurements: 8, collections: 0 }],
   [128, 32, { measurements: 2, collections: 2 }],
   [48, 1, { measurements: 22, collections: 1 }],
-  [32, 1, { measurements: 32, collections: 32 }],
+  [16, 1, { measurements: 64, collections: 64 }],
+  [16, 1 / 64, { measurements: 64, collections: 1 }],
   [0, 1 / 64, { measurements: 128, collections: 128 }],
 ])("with %p MiB free, 64 MiB in messages of %p MiB cost %j", (freeMib, messageMib, expected) => {
   const counts = { measurements: 0, collections: 0 };
@@ -38,4 +39,17 @@ test("the window follows the free memory, and has no limit without a shortage", 
     0,
     Infinity,
   ]);
+});
+
+test("during a pause, only shrinking memory causes another collection", () => {
+  const readings = [24, 30, 28, 25, 24, 21];
+  const collectedAt = [];
+  let freeMib;
+  const note = garbageLimiter(
+    () => freeMib * MIB,
+    () => collectedAt.push(freeMib),
+    () => collectedAt.length,
+  );
+  for (freeMib of readings) for (let count = 0; count < 256; count++) note(MIB / 64);
+  expect(collectedAt).toEqual([24, 25, 21]);
 });

@@ -11,7 +11,7 @@ import { clock } from "./clock.ts";
 const MIB = 1024 * 1024;
 /** Free memory below which the group is short. */
 const SHORT_BYTES = 64 * MIB;
-/** Pause after a collection as a multiple of its duration, unless half of that memory is used too. */
+/** Pause after a collection as a multiple of its duration, unless half of that memory is used and the rest shrinks. */
 const PAUSE_FACTOR = 10;
 /** Free memory that each byte of a message needs, for its copies in both processes and a margin. */
 const FREE_BYTES_PER_BYTE = 16;
@@ -30,13 +30,18 @@ export function garbageLimiter(
   let windowBytes = Number.POSITIVE_INFINITY;
   let untilCheckBytes = STEP_BYTES_MIN;
   let pauseEndMs = 0;
+  /** Most free memory since the last collection. */
+  let highestBytes = 0;
   return (bytes) => {
     untilCheckBytes -= bytes;
     if (untilCheckBytes > 0) return windowBytes;
     const free = freeBytes();
     const startMs = nowMs();
-    if (free - 4 * bytes < (startMs < pauseEndMs ? SHORT_BYTES / 2 : SHORT_BYTES)) {
+    highestBytes = Math.max(highestBytes, free);
+    const urgentBytes = Math.min(SHORT_BYTES / 2, highestBytes * (7 / 8));
+    if (free - 4 * bytes < (startMs < pauseEndMs ? urgentBytes : SHORT_BYTES)) {
       collect();
+      highestBytes = free;
       pauseEndMs = startMs + (nowMs() - startMs) * PAUSE_FACTOR;
     }
     untilCheckBytes = Math.max(
@@ -62,8 +67,11 @@ function collectGarbage(): void {
   if (Bun !== undefined) return void Bun.gc(true);
   try {
     // V8 adds the function only to contexts that are created after the flag was set.
-    if (gc === undefined) setFlagsFromString("--expose-gc");
-    gc ??= runInNewContext("gc") as () => void;
+    if (gc === undefined) {
+      setFlagsFromString("--expose-gc");
+      gc = runInNewContext("gc") as () => void;
+      if (!("gc" in globalThis)) setFlagsFromString("--no-expose-gc");
+    }
     gc();
   } catch {
     // This runtime does not let a program collect.

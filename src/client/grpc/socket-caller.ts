@@ -89,9 +89,11 @@ export class SocketCaller extends ClusterCaller<ClientMethod, Uint8Array, Uint8A
 
   unary<Response>(path: string, request: unknown, options: CallOptions = {}): Promise<Response> {
     const method = methodOf(path);
-    const { writeRejection } = this.#options;
+    const { writeRejection, embedded } = this.#options;
     if (writeRejection && mayWrite(method, request)) return Promise.reject(writeRejection);
-    return this.callMethod(method, request, options);
+    const isPaced =
+      embedded?.noteMessage && KV_WRITE_PATHS.includes(path) && mayWrite(method, request);
+    return this.callMethod(method, request, isPaced ? { ...options, isPaced } : options);
   }
 
   /** Opens a streaming call; rejects when no connection was to be had. */
@@ -168,7 +170,7 @@ export class SocketCaller extends ClusterCaller<ClientMethod, Uint8Array, Uint8A
       this.#startDeferredTimeout(deadline);
       const limitBytes = this.#options.embedded?.noteMessage?.(frame.length);
       if (limitBytes !== undefined) {
-        const bytes = KV_WRITE_PATHS.includes(method.path) ? frame.length : 0;
+        const bytes = options.isPaced ? frame.length : 0;
         this.#window.limitBytes = limitBytes;
         await (bytes === 0 ? undefined : this.#window.acquire(bytes, deadline));
         heldBytes = bytes;

@@ -1,8 +1,9 @@
-import { expect, test } from "bun:test";
+import { expect, spyOn, test } from "bun:test";
 import { utf8, utf8Text } from "../../base/bytes.ts";
 import { MemberWorld } from "../testing/member-world.ts";
 import { addsData } from "./added-data.ts";
 import { errorOf, send } from "./testing/writes.ts";
+import { WaitingWrites } from "./waiting-writes.ts";
 
 const SIZES = { page: 104, counter: 8 };
 const store = { bytesOf: (key) => SIZES[utf8Text(key)] ?? 0 };
@@ -53,4 +54,18 @@ test("a full store of open accepts an overwrite, which waits for an upload, and 
   expect(calls.map((call) => errorOf(world, call))).toEqual([null, null, null]);
   const revisions = calls.map((call) => call.response.header.revision - store.revision());
   expect(revisions).toEqual([-2, -1, 0]);
+  store.bytesOf = () => 100;
+  pinnedBytes = 2 << 20;
+  world.put("old");
+  const isFull = spyOn(WaitingWrites.prototype, "isFull").mockReturnValue(true);
+  const deletion = send(world, "deleteRange", { key: utf8("old") });
+  isFull.mockRestore();
+  expect(errorOf(world, deletion)).toBeNull();
+  // The keys are gone, but an upload still holds their pages.
+  store.indexBytes = store.bytesOf = () => 0;
+  pinnedBytes = 10 << 20;
+  const afterDeletion = world.put("new");
+  world.run(5500);
+  pinnedBytes = 0;
+  expect(errorOf(world, afterDeletion)).toBeNull();
 });

@@ -72,6 +72,13 @@ export class WaitingWrites {
     return deadlineMs === undefined ? 0 : clock.monotonicMs() + timeoutMs - deadlineMs;
   }
 
+  isFull(): boolean {
+    const { memory } = this.#parts;
+    // The share shrinks under pressure, but the queue must still hold what the log would accept.
+    const { pendingBytes } = logLimits(memory.limitBytes);
+    return this.#memoryBytes >= Math.max(memory.shares.requestBytes, pendingBytes);
+  }
+
   /** Adds a write, or fails it if the queue is full. */
   add<Request extends object>(
     request: Request,
@@ -80,10 +87,8 @@ export class WaitingWrites {
     retry: (request: Request) => void,
     isDelayed: boolean = false,
   ): void {
-    const { clock, memory, timeoutMs } = this.#parts;
-    // The share shrinks under pressure, but the queue must still hold what the log would accept.
-    const { pendingBytes } = logLimits(memory.limitBytes);
-    if (this.#memoryBytes >= Math.max(memory.shares.requestBytes, pendingBytes)) {
+    const { clock, timeoutMs } = this.#parts;
+    if (this.isFull()) {
       call.fail(errRequestTooManyRequests);
       return;
     }

@@ -121,7 +121,10 @@ export class WriteAdmission {
     const { waiting, memory, account } = this.#parts;
     if (!memory.sharesMemory || !waiting.hasDelayed || !account.limits.compactsWhenFull)
       return false;
-    this.#holdOrFail(GROUP_SHORT, kind.costOf(request), kind, request, call);
+    const bytes = kind.costOf(request);
+    // A delete frees memory, so a full queue must not reject it.
+    if (bytes === 0 && waiting.isFull()) return false;
+    this.#holdOrFail(GROUP_SHORT, bytes, kind, request, call);
     return true;
   }
 
