@@ -34,6 +34,7 @@ function setup(batchRows: number, isMemoryFull = false, quotaBytes = 1 << 30) {
     pace: { batchRows, restMs: 10 },
     limits: { quotaBytes },
     memory: {
+      growth: {},
       shares: divideMemory(Number.POSITIVE_INFINITY),
       isFull: () => isMemoryFull,
       noteReleased: () => {},

@@ -30,7 +30,10 @@ export interface CompactorParts {
   readonly store: Store;
   readonly background: Background;
   readonly committer: DatabaseCommitter;
-  readonly database: Pick<Database, "hasManyChangedPages" | "inUseBytes" | "sizeBytes">;
+  readonly database: Pick<
+    Database,
+    "hasManyChangedPages" | "inUseBytes" | "sizeBytes" | "transfers"
+  >;
   readonly clock: Clock;
   readonly logger: Logger;
   readonly instruments: MemberInstruments;
@@ -38,7 +41,7 @@ export interface CompactorParts {
   readonly limits: { readonly quotaBytes: number };
   /** Called after each sweep. */
   readonly onFinished?: () => void;
-  readonly memory: Pick<MemoryGuard, "shares" | "isFull" | "noteReleased">;
+  readonly memory: Pick<MemoryGuard, "shares" | "isFull" | "noteReleased" | "growth">;
 }
 
 export interface CompactionPace {
@@ -124,7 +127,12 @@ export class Compactor {
   }
 
   #step(): boolean {
-    const { store, clock, instruments } = this.#parts;
+    const { store, clock, instruments, database, memory, background } = this.#parts;
+    // During a transfer, a sweep frees no page but copies many, for which a full store of `open` has no memory.
+    if (memory.growth.isExceeded && database.transfers.size > 0) {
+      clock.setTimer(PINNED_RETRY_MS, () => background.add(this.#task));
+      return false;
+    }
     const startMs = clock.monotonicMs();
     const rowsBefore = store.sweptRows;
     const result = store.compactionStep(this.#batchRowsLeft);

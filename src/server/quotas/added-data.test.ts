@@ -26,7 +26,7 @@ test.each([
   expect(addsData({ store }, request)).toBe(expected);
 });
 
-test("a full store of open accepts an overwrite, which waits for an upload, and is not overtaken", () => {
+function startFull() {
   const group = () => ({ limitBytes: 128 << 20, freeBytes: 22 << 20 });
   const world = new MemberWorld({
     compactsWhenFull: true,
@@ -38,6 +38,12 @@ test("a full store of open accepts an overwrite, which waits for an upload, and 
   const { store, storage } = world.member.state;
   expect(errorOf(world, world.put("old"))).toBeNull();
   store.indexBytes = () => 10 << 20;
+  world.run(1000);
+  return { world, store, storage };
+}
+
+test("a full store of open accepts an overwrite, which waits for an upload, and is not overtaken", () => {
+  const { world, store, storage } = startFull();
   let pinnedBytes = 2 << 20;
   storage.database.pinnedBytes = () => pinnedBytes;
   world.run(1000);
@@ -61,11 +67,16 @@ test("a full store of open accepts an overwrite, which waits for an upload, and 
   const deletion = send(world, "deleteRange", { key: utf8("old") });
   isFull.mockRestore();
   expect(errorOf(world, deletion)).toBeNull();
-  // The keys are gone, but an upload still holds their pages.
-  store.indexBytes = store.bytesOf = () => 0;
-  pinnedBytes = 10 << 20;
-  const afterDeletion = world.put("new");
-  world.run(5500);
-  pinnedBytes = 0;
-  expect(errorOf(world, afterDeletion)).toBeNull();
+});
+
+test("a compaction of a full store of open waits for the end of a transfer", () => {
+  const { world, store, storage } = startFull();
+  errorOf(world, world.put("old"));
+  const snapshot = storage.database.openSnapshot();
+  expect(errorOf(world, send(world, "compact", { revision: store.revision() }))).toBeNull();
+  world.run(1000);
+  expect(store.isCompacting()).toBe(true);
+  snapshot.close();
+  world.run(1000);
+  expect(store.isCompacting()).toBe(false);
 });

@@ -59,9 +59,7 @@ export class HistoryInMemory {
 
   /** Returns whether a store of `open` may not grow, and has no more history than its overwrites keep making. */
   isFullOfData(): boolean {
-    return (
-      this.#parts.memory.growth.isExceeded && !this.#blocksGrowth(2) && !this.awaitsTransfer(2)
-    );
+    return this.#parts.memory.growth.isExceeded && !this.#blocksGrowth(2);
   }
 
   /** Returns whether writes should wait for a compaction, because they could otherwise outrun it and fill the group. */
@@ -78,9 +76,9 @@ export class HistoryInMemory {
   }
 
   /** Returns whether writes should wait for the upload of a base, during which no compaction can free a page. */
-  awaitsTransfer(allowances: number = 1 / 2): boolean {
+  awaitsTransfer(): boolean {
     const { isExceeded, allowanceBytes } = this.#parts.memory.growth;
-    return isExceeded && this.#parts.account.use().pinnedBytes >= allowanceBytes * allowances;
+    return isExceeded && this.#parts.account.use().pinnedBytes >= allowanceBytes / 2;
   }
 
   /** Other processes may fill the control group whatever this one does, so a short history never gives way to them. */
@@ -134,7 +132,7 @@ export class HistoryInMemory {
     const nowMs = clock.monotonicMs();
     this.#shortSinceMs = Math.min(this.#shortSinceMs, nowMs);
     const reliefMs = Math.max(this.#shortSinceMs, this.#compactedMs) + RELEASE_MS;
-    const isExpected = this.#exceedsOwnLimit() || nowMs < reliefMs || this.awaitsTransfer(2);
+    const isExpected = this.#exceedsOwnLimit() || nowMs < reliefMs;
     if (isExpected) memory.noteWaiting();
     return isExpected;
   }
