@@ -25,7 +25,7 @@ type AnyCalls = Record<string, (request: unknown, options: CallOptions) => unkno
 const RULES: Rules<
   Omit<
     CallOptions,
-    "isRetried" | "isForEtcdClient" | "idempotentWrite" | "generation" | "defersTimeout"
+    "isRetried" | "isForEtcdClient" | "idempotentWrite" | "isPaced" | "generation" | "defersTimeout"
   >
 > = {
   timeoutMs: rounded,
