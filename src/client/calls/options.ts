@@ -55,7 +55,7 @@ export interface EmbeddedLink {
   readonly addWaiter?: () => () => void;
   /** Returns whether calls can pile up behind a takeover. @internal */
   readonly isBucket?: () => boolean;
-  /** Called with the size of each request and response. Returns how many bytes should be in flight at most. @internal */
+  /** Called with the size of each request and response. Returns the limit for the bytes in flight. @internal */
   readonly noteMessage?: (bytes: number) => number | undefined;
   /** What each open connection has seen of the store. @internal */
   readonly observers?: Set<{ readonly revision: number; readonly generation: number }>;

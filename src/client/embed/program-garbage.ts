@@ -15,7 +15,7 @@ const SHORT_BYTES = 64 * MIB;
 const PAUSE_FACTOR = 10;
 /** Free memory that each byte of a message needs, for its copies in both processes and a margin. */
 const FREE_BYTES_PER_BYTE = 16;
-/** The same for the writes in flight during a shortage, which are also copied into the log, the pages and the archive. */
+/** The same for writes in flight during a shortage, which are copied into the log, the pages and the archive. */
 const FREE_BYTES_PER_WRITTEN_BYTE = 48;
 /** Range of the traffic between two measurements. */
 const STEP_BYTES_MIN = MIB / 2;

@@ -16,7 +16,7 @@ const LOADED_BYTES = 64 * 1024 * 1024;
 const EMPTY_STORE_BYTES = 2 * 1024 * 1024;
 /** Copies of a response that the member and its program hold together. */
 const RESPONSE_COPIES = 6;
-/** Responses of this size need only fit beside the measured memory. Half of it holds any value, and is always allowed. */
+/** Responses of this size need only fit beside the measured memory. Half of it is always allowed. */
 const SMALL_RESPONSE_BYTES = 4 * 1024 * 1024;
 /** Free memory below which the overwrites of a full store wait for a collection. Below half of it, they then fail. */
 const ROOM_BYTES_MIN = 12 * 1024 * 1024;
