@@ -30,7 +30,7 @@ export function garbageLimiter(
   let windowBytes = Number.POSITIVE_INFINITY;
   let untilCheckBytes = STEP_BYTES_MIN;
   let pauseEndMs = 0;
-  /** Most free memory since the last collection. */
+  /** Maximum free memory since the last collection. */
   let highestBytes = 0;
   return (bytes) => {
     untilCheckBytes -= bytes;
