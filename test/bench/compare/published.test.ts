@@ -1,10 +1,17 @@
 import { expect, test } from "bun:test";
-import { cpSync, mkdtempSync, rmSync } from "node:fs";
+import { cpSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { repositoryDirectory } from "../../support/reference.ts";
-import { generatedPages, storeRun } from "./published.ts";
+import { generatedPages, storeRun, TABLES } from "./published.ts";
 import { runRounds } from "./rounds.ts";
+
+test.each(Object.keys(TABLES))("the published %s tables match the stored results", (table) => {
+  const pages = generatedPages(table);
+  expect(pages).not.toBeEmpty();
+  for (const [path, text] of pages)
+    expect(readFileSync(path, "utf8"), "run bun test/bench/compare/published.ts").toBe(text);
+});
 
 test.each([
   [
