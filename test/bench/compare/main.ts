@@ -28,12 +28,12 @@ const HELP = `npm run bench:compare -- [options]
 Runs the same work on etcd and on cairn in turns and compares them. Needs the reference programs: CAIRN_REFERENCE_DIR,
 or npm run fetch-reference. The slow disk needs strace. A whole run takes about 90 minutes and 40 GB of disk space.
 It also builds and measures the AOT executable, stores its results, and writes the tables of docs/benchmarks.md and the
-README. A run without --etcd-build, with --quick, --rounds or --only, or with an older etcd than that of the tables,
-just prints its results. The scenario pods reads
-through RangeStream, or in pages if etcd is older than 3.7.
+README. A table is written only with --etcd-build, after all of its scenarios ran at full size with the default rounds,
+and with an etcd that is at least as new as the published one. Any other run just prints its results. The scenario pods
+reads through RangeStream, or in pages if etcd is older than 3.7.
 
-The scenarios with degraded links and disks need root, and add about 10 minutes. --only degraded runs all of them, and
-writes their table.
+The scenarios with degraded links and disks need root, and add about 10 minutes. --only degraded runs all of them.
+Theirs is the only table that a run with --only can write.
 
   --quick       check that the benchmark works: one round, with a tenth of the durations and sizes
   --only NAMES  run only these scenarios, separated by commas:
@@ -100,6 +100,7 @@ async function main(): Promise<void> {
     values.aot ?? (isWhole && isOwn(AOT_TARGET) ? (await buildAot()).executable : undefined);
   mkdirSync(plan.directory, { recursive: true });
   const about = aboutRun(plan);
+  if (plan.rounds === 1) console.log("Figures are from a single round.");
   if (values.quick) console.log("All durations and sizes are a tenth of those that the rows name.");
   console.log(`${about}\n${etcdBuild}\n\n${TABLE_HEAD}`);
   const run: StoredRun = {

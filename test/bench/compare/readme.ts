@@ -10,7 +10,11 @@ const ROWS = [
   ["Seconds without writes after the leader's process is killed", "failover", "seconds"],
   ["Median latency at 100 puts per second, in ms", "a quiet control plane", "p50Ms"],
   ["p99.9 latency at 100 puts per second, in ms", "a quiet control plane", "p999Ms"],
-  ["MiB of memory per member at 100 puts per second", "a quiet control plane", "anonymousMiB"],
+  [
+    "MiB of anonymous memory per member at 100 puts per second",
+    "a quiet control plane",
+    "anonymousMiB",
+  ],
 ];
 
 export function readmeText(etcdVersion: string, results: ReadonlyMap<Measurement, Result>): string {

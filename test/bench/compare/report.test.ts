@@ -3,7 +3,13 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { DEGRADED_SCENARIOS } from "./degraded/scenarios.ts";
 import { readmeText } from "./readme.ts";
-import { degradedText, newerPublishedEtcd, replaceGenerated, reportText } from "./report.ts";
+import {
+  degradedText,
+  newerPublishedEtcd,
+  replaceGenerated,
+  reportText,
+  tableLines,
+} from "./report.ts";
 import { medians, summarize } from "./run.ts";
 import { SCENARIOS } from "./workloads.ts";
 
@@ -76,6 +82,19 @@ test("the degraded table marks the figures and incidents in which cairn is behin
   expect(degradedTextOf({ seconds: 20, p99Ms: 7, elections: 2 })).toContain(
     "| seconds to catch up | 10.0 | 20.0 | **0.50** | 5.0 | **7.0** | elections: etcd 0, cairn **2** |",
   );
+});
+
+test("an incident in one of three rounds is shown, and an infinite range is not", () => {
+  const measurement = DEGRADED_SCENARIOS.find(({ name }) => name === "leader-disk").measurements[0];
+  const quiet = { perSecond: 1, p99Ms: 5, elections: 0, lostLeases: 0, keptPercent: 100 };
+  const result = summarize(
+    [quiet, quiet, { ...quiet, perSecond: 0, elections: 1 }],
+    [quiet, { ...quiet, lostLeases: 2 }, quiet],
+  );
+  expect(degradedText("about", new Map([[measurement, result]]))).toContain(
+    "| 1.00 | 5.0 | 5.0 | elections: etcd 1, cairn 0; lost leases: etcd 0, cairn **2** |",
+  );
+  expect(tableLines(measurement, result)).toContain("|  | lost leases | 0 | 2 | **more** |  |");
 });
 
 test("a factor that rounds to 1.00 is not bold, and incidents that did not occur are omitted", () => {

@@ -43,7 +43,7 @@ function situationLine({ name, rows }: Measurement, result: Result | undefined):
 }
 
 /** Lists the incidents that occurred. The count is bold if cairn had more of them than etcd. */
-function incidentsOf({ etcd, cairn }: Result, rows: readonly Row[]): string {
+function incidentsOf({ highest: { etcd, cairn } }: Result, rows: readonly Row[]): string {
   return rows
     .filter(({ key, isCount }) => isCount && etcd[key]! + cairn[key]! > 0)
     .map(({ key, unit }) => {
@@ -71,7 +71,8 @@ function aotCell(result: Result | undefined, { key, digits, isRate }: Row): stri
 }
 
 function cellsOf(result: Result, row: Row): string[] {
-  const figures = [result.etcd, result.cairn].map((each) => figure(each[row.key]!, row.digits));
+  const { etcd, cairn } = row.isCount ? result.highest : result;
+  const figures = [etcd, cairn].map((each) => figure(each[row.key]!, row.digits));
   return [...figures, factorOf(result, row)];
 }
 
@@ -86,7 +87,7 @@ export function figure(value: number, digits: number): string {
 
 /** Returns how many times better cairn is, with the range of the rounds. The factor is bold if cairn is behind. */
 function factorOf(result: Result, { key, isRate, isCount }: Row): string {
-  if (isCount) return result.cairn[key]! > result.etcd[key]! ? "**more**" : "";
+  if (isCount) return result.highest.cairn[key]! > result.highest.etcd[key]! ? "**more**" : "";
   const oriented = (ratio: number) => (isRate ? ratio : 1 / ratio);
   const factor = oriented(result.cairn[key]! / result.etcd[key]!);
   if (!Number.isFinite(factor)) return "";

@@ -23,6 +23,8 @@ export interface Result {
   readonly cairn: Figures;
   readonly aot?: Figures;
   readonly rounds: number;
+  /** The highest figures of any round. A median would hide an incident that only one round had. */
+  readonly highest: { readonly etcd: Figures; readonly cairn: Figures };
   /** For each figure, the lowest and the highest ratio of cairn to etcd within one round. */
   readonly spread: Readonly<Record<string, readonly [number, number]>>;
 }
@@ -151,8 +153,15 @@ export function summarize(
     cairn: medians(cairn),
     aot: aot.length > 0 ? medians(aot) : undefined,
     rounds,
+    highest: { etcd: maxima(etcd), cairn: maxima(cairn) },
     spread: Object.fromEntries(spread),
   };
+}
+
+function maxima(rounds: readonly Figures[]): Figures {
+  return Object.fromEntries(
+    Object.keys(rounds[0]!).map((key) => [key, Math.max(...rounds.map((each) => each[key]!))]),
+  );
 }
 
 /** Of each figure by itself. */
