@@ -3,7 +3,7 @@ import { cpSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { repositoryDirectory } from "../../support/reference.ts";
-import { generatedPages, storeRun, TABLES } from "./published.ts";
+import { describeRounds, generatedPages, storeRun, TABLES } from "./published.ts";
 import { runRounds } from "./rounds.ts";
 
 test.each(Object.keys(TABLES))("the published %s tables match the stored results", (table) => {
@@ -51,9 +51,15 @@ test("a table shows the stored rounds that count, and no infinite factor", () =>
       round("successes", 0, 46),
     ],
   };
+  storeRun("healthy", { about: "", etcdBuild: "Another build.", rounds }, root);
   storeRun("degraded", { about: "", etcdBuild: "A local build.", rounds }, root);
   const [[, page]] = generatedPages("degraded", root);
   expect(page).toContain("| seconds to catch up | ∞ | 20.0 |  |");
   expect(page).toContain("| clients served | 0 | 46 |  |");
-  expect(page).toMatch(/at most 1 % .* the 2 rounds .* Repeated rounds: 1.\nA local build./);
+  expect(page).toContain("A local build.\nThe data is in");
+  expect(describeRounds(rounds)).toMatch(/at most 1 % .* the 2 rounds .* Repeated rounds: 1./);
+
+  rounds["1,000 TLS clients connect at once"][0].isDiscarded = false;
+  storeRun("degraded", { about: "", etcdBuild: "Another build.", rounds }, root);
+  expect(generatedPages("degraded", root)[0][1]).toContain("same as above.\nIn some rounds");
 });

@@ -55,6 +55,23 @@ export function describeRounds(rounds: StoredRun["rounds"]): string {
   );
 }
 
+/** Describes the conditions of a run. The second table on the page repeats them only if they differ from the first one's. */
+function describeConditions(table: Table, run: StoredRun, root: string): string {
+  const first = readRun("healthy", root);
+  const isSame =
+    table !== "healthy" && run.about === first.about && run.etcdBuild === first.etcdBuild;
+  const lines = isSame
+    ? ["The machine and the builds are the same as above."]
+    : [run.about, run.etcdBuild];
+  const rounds = Object.values(run.rounds).flat();
+  if (rounds.some((round) => !round.isDiscarded && isDisturbed(round))) {
+    lines.push(
+      `In some rounds, the hypervisor withheld over ${WITHHELD_PERCENT_MAX} % of the CPU time.`,
+    );
+  }
+  return [...lines, `The data is in \`${fileOf(table)}\`.`].join("\n");
+}
+
 /** Returns the path of each page that shows these results, with the text that it must have. */
 export function generatedPages(table: Table, root = repositoryDirectory): [string, string][] {
   const run = readRun(table, root);
@@ -63,12 +80,7 @@ export function generatedPages(table: Table, root = repositoryDirectory): [strin
       .filter(({ name }) => name in run.rounds)
       .map((each) => [each, resultOf(run.rounds[each.name])]),
   );
-  const about = [
-    run.about,
-    describeRounds(run.rounds),
-    run.etcdBuild,
-    `The data is in \`${fileOf(table)}\`.`,
-  ].join("\n");
+  const about = describeConditions(table, run, root);
   const page = (name: string, text: string, command?: string): [string, string] => {
     const path = join(root, name);
     return [path, replaceGenerated(readFileSync(path, "utf8"), text, command)];
