@@ -98,8 +98,15 @@ export const clusterDivergences: readonly Divergence[] = [
     cairn: "They run in turn",
   },
   {
-    id: "names-before-start",
+    id: "member-behind-nat",
     section: "clusters",
+    topic: "A member behind NAT or a proxy",
+    etcd: "Takes part if it can connect to its peers",
+    cairn: "Must also accept connections on its registered peer URL",
+  },
+  {
+    id: "names-before-start",
+    section: "details",
     topic: "Unstarted members",
     etcd: "Have a name if they are in `--initial-cluster`, so `member list` shows them as started",
     cairn: "Have no name, and are shown as unstarted",

@@ -12,7 +12,7 @@ const OPENING = `# Where cairn differs from etcd
 
 cairn behaves like etcd 3.7, except for the deliberate differences on this page. Most rows were observed on etcd 3.5, and
 are not known to have changed since. If you come from 3.5, [etcd's own changes](../internals/divergence.md#changes-that-later-versions-of-etcd-also-made)
-also affect you. That page also lists the bugs and restrictions that only etcd has.
+also affect you. That page also lists minor differences, and the bugs and restrictions that only etcd has.
 
 - cairn and etcd members cannot vote in one cluster, and etcd needs an [export](../guides/migrating-from-etcd.md#roll-back-to-etcd) of cairn's data directory.
 - A write that was applied can [fail with \`DATA_LOSS\`](limits.md#applied-writes-whose-response-fails) if its response cannot be sent.

@@ -68,7 +68,7 @@ export const divergences: readonly Divergence[] = [
   },
   {
     id: "corruption-check-majority",
-    section: "running",
+    section: "details",
     topic: "Periodic corruption check",
     etcd: "Reports the first follower that differs from the leader",
     cairn:
@@ -96,7 +96,7 @@ export const divergences: readonly Divergence[] = [
   },
   {
     id: "watch-merged-revisions",
-    section: "keys",
+    section: "details",
     topic: "Writes that outpace their delivery to many watchers",
     etcd: "One response per revision, until a watcher falls behind",
     cairn: "A response may contain several revisions",

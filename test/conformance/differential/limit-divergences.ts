@@ -25,14 +25,14 @@ export const limitDivergences: readonly Divergence[] = [
   },
   {
     id: "json-nesting",
-    section: "limits",
+    section: "details",
     topic: "Nesting depth of a request",
     etcd: "10,000 in JSON",
     cairn: "140 in JSON, 100 in gRPC",
   },
   {
     id: "long-names",
-    section: "limits",
+    section: "details",
     topic: "Length of user and role names",
     etcd: "A name longer than 32 KiB crashes all members, also at every restart",
     cairn: "32 KiB. Longer names get `etcdserver: user name is too long`",

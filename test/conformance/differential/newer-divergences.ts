@@ -46,7 +46,7 @@ export const newerDivergences: readonly Divergence[] = [
   },
   {
     id: "additions-of-3.8",
-    section: "latest",
+    section: "details",
     topic: "`leader_id` in response headers, and the feature gate `NonBlockingDefrag`",
     etcd: "Unknown before etcd 3.8",
     cairn:
@@ -103,7 +103,7 @@ export const newerDivergences: readonly Divergence[] = [
   },
   {
     id: "alarm-lines",
-    section: "latest",
+    section: "details",
     topic: "Alarms",
     etcd: "Are not logged",
     cairn: "Are logged as `alarm raised` and `alarm disarmed`",

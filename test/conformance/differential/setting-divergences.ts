@@ -43,7 +43,7 @@ export const settingDivergences: readonly Divergence[] = [
   },
   {
     id: "socket-escapes",
-    section: "settings",
+    section: "details",
     topic: "`%20` and other escapes in a Unix socket's path",
     etcd: "Are decoded",
     cairn: "Are part of the file name",
@@ -57,7 +57,7 @@ export const settingDivergences: readonly Divergence[] = [
   },
   {
     id: "keepalive-zero",
-    section: "settings",
+    section: "details",
     topic: "`--grpc-keepalive-interval=0` or `--grpc-keepalive-timeout=0`",
     etcd: "Pings idle clients after 2 hours",
     cairn: "Sends no pings",
