@@ -82,3 +82,22 @@ test("version 1 reports the limit of a parent that the container cannot see", ()
   };
   expect(controlGroupMemory(read)).toEqual({ limitBytes: 1000, freeBytes: 700 });
 });
+
+test.each([
+  ["4:memory:/", "memory/memory.limit_in_bytes", "memory/memory.usage_in_bytes"],
+  ["0::/", "memory.max", "memory.current"],
+])("%s without statistics uses the smaller of its total and AnonPages", (group, limit, total) => {
+  const freeWith = (meminfo) => {
+    const files = {
+      "/proc/self/cgroup": group,
+      "/proc/meminfo": meminfo,
+      [`/sys/fs/cgroup/${limit}`]: "10240\n",
+      [`/sys/fs/cgroup/${total}`]: "9216\n",
+    };
+    return controlGroupMemory((path) => files[path] ?? "")?.freeBytes;
+  };
+  expect(freeWith("Cached:   7 kB\nAnonPages:    2 kB\n")).toBe(8192);
+  expect(freeWith("AnonPages:  500 kB\n")).toBe(1024);
+  // The total alone would count cached files.
+  expect(freeWith("")).toBeUndefined();
+});
