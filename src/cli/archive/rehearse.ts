@@ -1,5 +1,4 @@
 /** `test-restore`: restores a moment into a temporary directory, to see that it works. */
-import { writeFileSync } from "node:fs";
 import { constants, setPriority } from "node:os";
 import { join } from "node:path";
 import { type ArchiveFiles, restoreDatabase } from "../../archive/index.ts";
@@ -9,6 +8,7 @@ import { type Clock, pause } from "../../io/index.ts";
 import { type KeyValueHash, KeyValueHashTask } from "../../mvcc/index.ts";
 import { handleSignals, openFileStore } from "../../storage/offline/index.ts";
 import { badArguments, ExitCode, ExitError, type FlagSet } from "../args/index.ts";
+import { raiseOomScore } from "../oom-score.ts";
 import { momentOf } from "../util/restore/moment-of.ts";
 import type { ArchiveContext } from "./context.ts";
 import { withScratchDirectory } from "./scratch-directory.ts";
@@ -30,7 +30,9 @@ export async function rehearse(
   const isThrottled = isBackground && output === "";
   const pause = isThrottled ? restsOf(clock) : () => handleSignals(clock);
   if (isThrottled) setPriority(constants.priority.PRIORITY_LOW);
-  if (isBackground) stayBehind();
+  raiseOomScore();
+  // A background test ends with its parent.
+  if (isBackground) process.stdin.on("end", () => process.exit(1)).resume();
   const revision = flags.number("revision");
   if (revision < 0) badArguments("--revision must not be negative");
   // With --entry, the revision only selects what is hashed.
@@ -108,14 +110,4 @@ function restsOf(clock: Clock): () => Promise<void> {
     await pause(clock, workMs * REST_PER_WORK);
     sinceMs = clock.monotonicMs();
   };
-}
-
-/** Makes this process the first to be killed when memory runs out, and ends it with its parent. */
-function stayBehind(): void {
-  try {
-    writeFileSync("/proc/self/oom_score_adj", "1000");
-  } catch {
-    // Not Linux.
-  }
-  process.stdin.on("end", () => process.exit(1)).resume();
 }

@@ -1,6 +1,6 @@
 // `cairn ctl` reads a private copy of the store in a bucket.
 import { afterAll, beforeAll, expect, test } from "bun:test";
-import { mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
+import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { encodeLeaseGrantRequest, encodePutRequest } from "../../../src/api/index.ts";
 import { ArchiveFixture } from "../../../src/archive/testing/archive-fixture.ts";
@@ -12,7 +12,7 @@ import { startMember } from "../../../src/client/embed/index.ts";
 import { CommandKind } from "../../../src/state/machine/index.ts";
 import { commandOf } from "../../../src/state/machine/testing/machine-fixture.ts";
 import { WAIT_MS } from "../../support/limits.ts";
-import { long } from "../../support/marks.ts";
+import { long, needs } from "../../support/marks.ts";
 import { until } from "../../support/until.ts";
 import { GcsStandIn } from "./gcs-stand-in.ts";
 import { BUCKET } from "./s3-server.ts";
@@ -61,6 +61,20 @@ test("a write and a missing store fail, and name the remedy", async () => {
   const [put, get] = await Promise.all([ctl("none", "put a 1"), ctl("none", "get a")]);
   expect(put).toMatchObject({ code: 128, errors: expect.stringContaining("through the program") });
   expect(get).toMatchObject({ code: 1, errors: expect.stringContaining("not contain a store") });
+});
+
+needs("linux").test("the command is the kernel's first victim before it reads", async () => {
+  const scores = new Set();
+  const fetch = (request) => {
+    scores.add(readFileSync(`/proc/${child.pid}/oom_score_adj`, "utf8"));
+    return bucket.respond(request);
+  };
+  using server = Bun.serve({ hostname: "127.0.0.1", port: 0, fetch });
+  const env = { ...process.env, STORAGE_EMULATOR_HOST: server.url.origin };
+  const command = [executablePath(), "ctl", `--endpoints=gs://${BUCKET}/none`, "get", "a"];
+  const child = Bun.spawn(command, { env, stderr: "ignore" });
+  await child.exited;
+  expect([...scores]).toEqual(["1000\n"]);
 });
 
 test("a key that is past its TTL is still read, at the archived revision", async () => {
