@@ -10,9 +10,9 @@ import { pause } from "./timers.ts";
 const BYTES = new Uint8Array([1, 2, 3, 4]);
 const never = () => new Promise(() => {});
 
-function setUp(backend, onTransientError) {
+function setUp(backend, onOutage) {
   const clock = new SimClock(0);
-  const store = new RetryingStore(backend, clock, new SeededRandom(1), onTransientError);
+  const store = new RetryingStore(backend, clock, new SeededRandom(1), onOutage);
   /** Runs the clock until the call settles, and returns its result or error. */
   const settle = async (call) => {
     const outcome = [];
@@ -208,14 +208,35 @@ test("a member's file system times out only once no system call returns", async 
   expect([error.code, clock.monotonicMs()]).toEqual(["Timeout", 55_000]);
 });
 
-test.each([1, 2])(
-  "of %d failures of one request, all but the first are reported",
-  async (count) => {
-    const inner = new FaultStore();
-    let reported = 0;
-    const { store, settle } = setUp(inner, () => reported++);
-    failWith(inner, ...Array(count).fill("refused"));
-    await settle(store.read("a"));
-    expect(reported).toBe(count - 1);
-  },
-);
+test.each([
+  [1, []],
+  [2, [true, false]],
+])("%d failures of a request that recovers are reported as %j", async (count, expected) => {
+  const inner = new FaultStore();
+  const reports = [];
+  const { store, settle } = setUp(inner, (isFailing) => reports.push(isFailing));
+  failWith(inner, ...Array(count).fill("refused"));
+  await settle(store.read("a"));
+  await settle(store.read("a"));
+  expect(reports).toEqual(expected);
+});
+
+test("an outage lasts until a request succeeds while no other one is failing", async () => {
+  const reports = [];
+  const remove = () => Promise.reject(new ObjectStoreError("busy", { isTransient: true }));
+  const backend = { remove, read: () => pause(clock, 1000) };
+  const { store, settle, clock } = setUp(backend, (isFailing) => reports.push(isFailing));
+  await settle(Promise.all([store.remove("a"), store.read("a")]));
+  expect(new Set(reports.splice(0))).toEqual(new Set([true]));
+  await settle(store.read("a"));
+  expect(reports).toEqual([false]);
+});
+
+test("only hedges and probes ask for a new connection", async () => {
+  const attempts = [];
+  const send = (_name, { needsNewConnection }) =>
+    attempts.push(needsNewConnection) && pause(clock, 3000).then(() => []);
+  const { store, settle, clock } = setUp({ list: send, read: send });
+  await settle(store.list(""));
+  expect(attempts).toEqual([false, true, true]);
+});

@@ -1,5 +1,13 @@
-import { expect, test } from "bun:test";
-import { BUCKET_UNAVAILABLE, RETRYING_START } from "../../base/embedding.ts";
+import { expect, spyOn, test } from "bun:test";
+import { setImmediate } from "node:timers/promises";
+import {
+  BUCKET_RECOVERED,
+  BUCKET_UNAVAILABLE,
+  RETRYING_REQUEST,
+  RETRYING_START,
+} from "../../base/embedding.ts";
+import { SimClock } from "../../io/testing/sim-clock.ts";
+import { clock } from "./clock.ts";
 import { onFreePorts } from "./free-ports.ts";
 import { MemberError } from "./member-error.ts";
 import { MemberRun } from "./member-run.ts";
@@ -63,3 +71,24 @@ test("a member stops retrying its start once nobody waits for it", async () => {
   const { message } = await run.ready.catch((error) => error);
   expect([message, answers, endCount]).toEqual([BUCKET_UNAVAILABLE, [], 1]);
 });
+
+test.each([
+  [RETRYING_REQUEST, 0, 500, false],
+  [RETRYING_REQUEST, 0, 1500, true],
+  [RETRYING_REQUEST, 2000, 1500, false],
+  [RETRYING_START, 0, 500, true],
+  [RETRYING_START, 2000, 1500, false],
+])(
+  "after %j, a takeover that is awaited for %d ms and recovers after %d ms ends: %p",
+  async (line, awaitedMs, recoveryMs, isEnded) => {
+    const time = new SimClock(0);
+    using _now = spyOn(clock, "monotonicMs").mockImplementation(() => time.monotonicMs());
+    using _timers = spyOn(clock, "setTimer").mockImplementation(time.setTimer.bind(time));
+    const run = new FailingRun("", 0);
+    run.isAwaited = () => time.monotonicMs() < awaitedMs;
+    run.hear([line]);
+    time.setTimer(recoveryMs, () => run.hear([BUCKET_RECOVERED]));
+    while (time.runNext(5000)) await setImmediate();
+    expect(run.signal.aborted).toBe(isEnded);
+  },
+);

@@ -1,6 +1,7 @@
 /** A member that runs for this program: it is followed by its log. */
 import {
   AWAITING_CALL,
+  BUCKET_RECOVERED,
   BUCKET_UNAVAILABLE,
   LOCAL_ORIGIN,
   RETRYING_REQUEST,
@@ -29,6 +30,8 @@ const SUCCESSOR_CHECK_MS = 1500;
 /** Time after which a replaced member takes over from a silent successor. */
 const SUCCESSOR_SILENCE_MS = 30_000;
 const WAITER_POLL_MS = 100;
+/** Time that a request gets to recover before its errors count as an outage. */
+const RECOVERY_MS = 1000;
 
 export interface RunOptions {
   /** Flags of `cairn server`. Those of the log have no effect, except for the level debug. */
@@ -103,8 +106,10 @@ export abstract class MemberRun {
   protected hear(lines: readonly string[]): void {
     for (const line of lines) {
       if (line.includes(READY)) this.#noteReady();
-      else if (line.includes(RETRYING_START)) this.#watchRetry();
-      else if (line.includes(RETRYING_REQUEST) && !this.#hasBeenReady) this.#watchRetry();
+      else if (line.includes(RETRYING_START)) this.#watchRetry(0);
+      else if (line.includes(RETRYING_REQUEST) && !this.#hasBeenReady)
+        this.#watchRetry(RECOVERY_MS);
+      else if (line.includes(BUCKET_RECOVERED)) this.#endRetryWatch();
       else if (line.includes(AWAITING_CALL)) this.#onChecked();
       else if (line.includes(RETURNING)) this.#replacement = null;
       else if (line.includes(REPLACED)) this.#noteReplaced(line);
@@ -115,10 +120,12 @@ export abstract class MemberRun {
   }
 
   /** A takeover that succeeds after every call has given up would displace another instance for nothing. */
-  #watchRetry(): void {
+  #watchRetry(graceMs: number): void {
+    if (graceMs === 0) this.#endRetryWatch();
+    const outageMs = clock.monotonicMs() + graceMs;
     this.#retryWatch ??= poll(clock, WAITER_POLL_MS, async () => {
       if (this.signal.aborted) return this.#endRetryWatch();
-      if (this.#isAsked || this.isAwaited?.() !== false) return;
+      if (this.#isAsked || clock.monotonicMs() < outageMs || this.isAwaited?.() !== false) return;
       void this.end();
       this.failed(BUCKET_UNAVAILABLE);
     });

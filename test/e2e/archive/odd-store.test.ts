@@ -235,3 +235,16 @@ test("keys that stop working are read again, and the request is retried once", a
   await expect(store.read("a")).rejects.toThrow("credentials does not exist");
   expect(used).toEqual(["one", "one", "two", "two", "two"]);
 });
+
+test("an attempt that needs a new connection takes none from the pool", async () => {
+  const backend = openBackend("s3://bucket", ENVIRONMENT);
+  const ports = [];
+  respond = (request) => ports.push(server.requestIP(request).port) && stored();
+  for (let count = 0; count < 10; count++) await backend.read("a", ATTEMPT);
+  const pooled = new Set(ports).size;
+  expect(pooled).toBeLessThan(10);
+  const attempt = Object.assign({ needsNewConnection: true }, ATTEMPT);
+  await backend.read("a", attempt);
+  await backend.create("a", BYTES, attempt);
+  expect(new Set(ports).size).toBe(pooled + 2);
+});

@@ -39,6 +39,8 @@ export function fetchCredentials(url: string | URL, init: RequestInit): Promise<
     body: init.body ?? null,
     redirect: "manual",
     signal: AbortSignal.timeout(TIMEOUT_MS),
+    // These requests are so rare that a NAT may have dropped a pooled connection.
+    keepalive: false,
     ...(new URL(url).protocol === "http:" && { proxy: false }),
   });
 }
