@@ -5,6 +5,7 @@ import {
   errAuthNotEnabled,
   GrpcCode,
 } from "../../api/index.ts";
+import { warnOnce } from "../public/arguments.ts";
 import { type Caller, InDoubtError, UnsentError } from "./caller.ts";
 import { type ClientOptions, DIAL_TIMEOUT_DEFAULT_MS } from "./options.ts";
 
@@ -37,6 +38,7 @@ function passwordOf(options: ClientOptions): string {
   } catch (error) {
     // A password file can be unreadable for a moment, which must not end leases and watches.
     const message = `failed to get the password: ${(error as Error).message}`;
+    warnOnce(message);
     throw new UnsentError(GrpcCode.Unavailable, message);
   }
 }

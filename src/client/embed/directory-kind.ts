@@ -3,6 +3,7 @@ import { existsSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
 import { memberPaths } from "../../base/member-paths.ts";
+import { describePathMistake } from "../../base/mistaken-path.ts";
 import { warnOnce } from "../index.ts";
 import { MemberError } from "./member-error.ts";
 
@@ -10,8 +11,18 @@ export function isDataDirectory(path: string): boolean {
   return existsSync(memberPaths(path, "").databasePath);
 }
 
-function isArchive(path: string): boolean {
+export function isArchive(path: string): boolean {
   return existsSync(join(path, "archive")) && existsSync(join(path, "timelines"));
+}
+
+/** Throws a TypeError if a mistaken location would become a new directory. A store that is already there must open. */
+export function checkPath(name: string, path: string, hasStore = isDataDirectory): void {
+  if (/^\$[{(]/.test(path)) warnOnce(`${name} ${path} is taken as a local path, not as a variable`);
+  const mistake = describePathMistake(path);
+  if (mistake === null) return;
+  const advice = "if you do mean a local directory of that name, begin it with ./";
+  if (!hasStore(path)) throw new TypeError(`${name} ${mistake}; ${advice}`);
+  warnOnce(`${name} ${mistake}, so its data is on this machine, below ${resolve()}; ${advice}`);
 }
 
 /** Throws a MemberError if the flags name an archive as the data directory, or a data directory as the archive. */

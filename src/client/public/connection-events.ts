@@ -18,7 +18,7 @@ export interface ConnectionEvent {
 }
 
 /** Failures that persist until somebody replaces a certificate. */
-const TLS_FAILURE = /\btls:|certificate/;
+const TLS_FAILURE = /\btls:|option tls|certificate/;
 
 /**
  * Returns the function to which a transport reports each outcome: null for a working connection, or else the failure.

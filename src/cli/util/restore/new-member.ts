@@ -1,7 +1,9 @@
 /** Reads the flags that say which member of which new cluster a restore creates. */
+
 import { ArchiveProblem, indexPathOf } from "../../../archive/index.ts";
 import { parentDirectory, withoutEndSlash } from "../../../base/directory-path.ts";
 import { type MemberPaths, memberPaths, UNFINISHED_RESTORE } from "../../../base/member-paths.ts";
+import { describePathMistake } from "../../../base/mistaken-path.ts";
 import {
   containsMountOrLink,
   type Disk,
@@ -48,6 +50,10 @@ export async function newMemberOf(context: UtilityContext, flags: FlagSet): Prom
   const dataDirectory = withoutEndSlash(flags.text("data-dir")) || `${name}.etcd`;
   const walDirectory = withoutEndSlash(flags.text("wal-dir"));
   refuseExisting(context, dataDirectory, walDirectory);
+  const mistake = describePathMistake(dataDirectory);
+  if (mistake !== null) {
+    context.io.stderr.write(`Warning: --data-dir ${mistake}, and is taken as a local path\n`);
+  }
   const paths = memberPaths(dataDirectory, walDirectory);
   return { name, cluster: withToken(token), withToken, dataDirectory, paths };
 }
