@@ -60,7 +60,7 @@ function fillWorkFolder(work: string): void {
   const dist = join(work, "dist");
   mkdirSync(dist, { recursive: true });
   // These belong to a developer who has followed the manual in this clone.
-  const leftOver = /^(dist|certs)$|\.(etcd|archive|log)$/;
+  const leftOver = /^(dist|certs|cairn)$|\.(etcd|archive|log)$/;
   for (const name of readdirSync(repositoryDirectory)) {
     if (!leftOver.test(name)) symlinkSync(join(repositoryDirectory, name), join(work, name));
   }
