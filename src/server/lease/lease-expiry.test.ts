@@ -225,3 +225,28 @@ test("a suspended LeaseExpiry revokes nothing, but still saves the remaining tim
   Array.from(expiry.checkpointAll(() => true));
   expect(proposer.proposed.map(({ kind }) => kind)).toEqual([CommandKind.leaseCheckpoint]);
 });
+
+test("the time for which the cluster was scaled to zero shortens leases only at the first election", () => {
+  const { clock, lessor, node, expiry, grant } = setup();
+  const remainingMs = () => lessor.get(1n).expiryMs - clock.monotonicMs();
+  grant(1n, 60);
+  expiry.elapsedMs = 40_000;
+  node.become(2, 1n);
+  expect(remainingMs()).toBe(21_000);
+  lessor.renew(1n);
+  node.become(3, 1n);
+  expect(remainingMs()).toBe(61_000);
+});
+
+test("leases expire after a restore without another election", () => {
+  const { clock, lessor, expiry, grant, revoked } = setup();
+  grant(1n, 5);
+  clock.advance(4000);
+  // A lessor also forgets its expiry times when its leases are replaced.
+  lessor.demote();
+  expiry.onLeasesReplaced();
+  clock.advance(5999);
+  expect(revoked()).toEqual([]);
+  clock.advance(501);
+  expect(revoked()).toEqual([1n]);
+});
