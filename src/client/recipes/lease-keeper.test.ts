@@ -1,4 +1,4 @@
-import { expect } from "bun:test";
+import { expect, test } from "bun:test";
 import { long } from "../../../test/support/marks.ts";
 import { until } from "../../../test/support/until.ts";
 import type { LeaseKeepAliveRequest } from "../../api/index.ts";
@@ -8,8 +8,6 @@ import { SimClock } from "../../io/testing/sim-clock.ts";
 import { type Caller, Client } from "../index.ts";
 import { FakeMember } from "../testing/fake-member.ts";
 import { keepLeaseAlive, renewLease } from "./lease-keeper.ts";
-
-const { test } = long;
 
 /** Renews until the lease ends; what the member answers to each request comes from `answers`. */
 async function keep(
@@ -46,7 +44,7 @@ async function keep(
   return { ttls, error, tookMs };
 }
 
-test("a lease is renewed at a third of its life until it is gone", async () => {
+long.test("a lease is renewed at a third of its life until it is gone", async () => {
   const { ttls, error, tookMs } = await keep([30, 30, 0]);
   expect({ ttls, error }).toEqual({ ttls: [30, 30], error: null });
   // Two waits of a third of the lease's life.
@@ -54,15 +52,18 @@ test("a lease is renewed at a third of its life until it is gone", async () => {
   expect(tookMs).toBeLessThan(40_000);
 });
 
-test("a broken stream is opened again while the lease may live", async () => {
+long.test("a broken stream is opened again while the lease may live", async () => {
   expect(await keep([60, "cut", 60, 0])).toMatchObject({ ttls: [60, 60], error: null });
 });
 
-test("a member that does not answer is asked again on another stream, before the lease can end", async () => {
-  const { ttls, error, tookMs } = await keep([60, "silence", 60, 0]);
-  expect({ ttls, error }).toEqual({ ttls: [60, 60], error: null });
-  expect(tookMs).toBeLessThan(70_000);
-});
+long.test(
+  "a member that does not answer is asked again on another stream, before the lease can end",
+  async () => {
+    const { ttls, error, tookMs } = await keep([60, "silence", 60, 0]);
+    expect({ ttls, error }).toEqual({ ttls: [60, 60], error: null });
+    expect(tookMs).toBeLessThan(70_000);
+  },
+);
 
 test("a keeper whose lease has ended waits for no connection any more", async () => {
   const clock = new SimClock();

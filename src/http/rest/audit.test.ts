@@ -1,5 +1,5 @@
 /** Compares the audit log with the history of the keys, for requests to both the HTTP API and etcd's API. */
-import { expect } from "bun:test";
+import { expect, test } from "bun:test";
 import { long } from "../../../test/support/marks.ts";
 import { EventEventType } from "../../api/index.ts";
 import { utf8, utf8Text } from "../../base/bytes.ts";
@@ -8,8 +8,6 @@ import { SeededRandom } from "../../io/testing/seeded-random.ts";
 import { testSeed } from "../../io/testing/test-seed.ts";
 import { secured } from "../../server/testing/auth-world.ts";
 import { setup } from "./testing/rest-setup.ts";
-
-const { test } = long;
 
 const PASSWORDS = { root: "secret", ann: "word", bob: "b" };
 const basic = (user) => ({ authorization: `Basic ${btoa(`${user}:${PASSWORDS[user]}`)}` });
@@ -150,45 +148,57 @@ function checkExpiry(lines, { isPut, lease, wallMs }) {
   expect(deadlines.at(-1)).toBeLessThanOrEqual(wallMs + 1);
 }
 
-test(`each revision belongs to one request or to an expiry (CAIRN_SEED=${testSeed})`, async () => {
-  const random = new SeededRandom(testSeed);
-  const rest = audited();
-  const { world, lines } = rest;
-  const revisions = await recordHistory(rest);
-  const requests = Object.keys(PASSWORDS).flatMap((user) => requestsOf(rest, random, user));
-  for (let round = 0; round < 100; round++) {
-    const sent = Promise.allSettled(Array.from({ length: 8 }, () => random.pick(requests)()));
-    while (Bun.peek.status(sent) === "pending") {
-      world.run(4);
-      await new Promise((resolve) => setImmediate(resolve));
+long.test(
+  `each revision belongs to one request or to an expiry (CAIRN_SEED=${testSeed})`,
+  async () => {
+    const random = new SeededRandom(testSeed);
+    const rest = audited();
+    const { world, lines } = rest;
+    const revisions = await recordHistory(rest);
+    const requests = Object.keys(PASSWORDS).flatMap((user) => requestsOf(rest, random, user));
+    for (let round = 0; round < 100; round++) {
+      const sent = Promise.allSettled(Array.from({ length: 8 }, () => random.pick(requests)()));
+      while (Bun.peek.status(sent) === "pending") {
+        world.run(4);
+        await new Promise((resolve) => setImmediate(resolve));
+      }
+      world.run(random.pick([50, 50, 1000]));
     }
-    world.run(random.pick([50, 50, 1000]));
-  }
-  await world.settle();
+    await world.settle();
 
-  expect(revisions.size).toBe(world.member.state.store.revision() - 1);
-  const claims = Map.groupBy(lines, ({ new_revision }) => new_revision);
-  let expiries = 0;
-  for (const [revision, events] of revisions) {
-    const [line, ...others] = claims.get(revision) ?? [];
-    expect(others).toEqual([]);
-    if (line !== undefined) checkRequest(line, events);
-    else for (const event of events) checkExpiry(lines, event);
-    if (line === undefined) expiries++;
-  }
-  expect(claims.size - 1).toBe(revisions.size - expiries);
-  const others = claims.get(undefined).filter(({ changed }) => changed !== undefined);
-  for (const { method, changed, puts = 0, deleted = 0, ttls, repeated, user, revision } of others) {
-    expect(puts + deleted).toBe(0);
-    if (!method.startsWith("Lease")) expect(changed).toBe(ttls !== undefined);
-    if (repeated) expect(claims.get(revision)[0].user).toBe(user);
-  }
-  const seen = [
-    expiries > 0,
-    others.some(({ repeated }) => repeated),
-    others.some(({ ttls }) => ttls),
-    others.some(({ succeeded }) => succeeded === false),
-    others.some(({ result }) => result === "PermissionDenied"),
-  ];
-  expect(seen).not.toContain(false);
-});
+    expect(revisions.size).toBe(world.member.state.store.revision() - 1);
+    const claims = Map.groupBy(lines, ({ new_revision }) => new_revision);
+    let expiries = 0;
+    for (const [revision, events] of revisions) {
+      const [line, ...others] = claims.get(revision) ?? [];
+      expect(others).toEqual([]);
+      if (line !== undefined) checkRequest(line, events);
+      else for (const event of events) checkExpiry(lines, event);
+      if (line === undefined) expiries++;
+    }
+    expect(claims.size - 1).toBe(revisions.size - expiries);
+    const others = claims.get(undefined).filter(({ changed }) => changed !== undefined);
+    for (const {
+      method,
+      changed,
+      puts = 0,
+      deleted = 0,
+      ttls,
+      repeated,
+      user,
+      revision,
+    } of others) {
+      expect(puts + deleted).toBe(0);
+      if (!method.startsWith("Lease")) expect(changed).toBe(ttls !== undefined);
+      if (repeated) expect(claims.get(revision)[0].user).toBe(user);
+    }
+    const seen = [
+      expiries > 0,
+      others.some(({ repeated }) => repeated),
+      others.some(({ ttls }) => ttls),
+      others.some(({ succeeded }) => succeeded === false),
+      others.some(({ result }) => result === "PermissionDenied"),
+    ];
+    expect(seen).not.toContain(false);
+  },
+);

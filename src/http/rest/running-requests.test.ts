@@ -1,14 +1,11 @@
 /** Tests requests that are running while tokens expire, users change, or a limit of their sender is reached. */
-import { expect } from "bun:test";
-import { long } from "../../../test/support/marks.ts";
+import { describe, expect, test } from "bun:test";
 import { PermissionType } from "../../api/index.ts";
 import { utf8 } from "../../base/bytes.ts";
 import { EtcdClient, MemberCaller } from "../../client/index.ts";
 import { SIGNED_TOKENS, secured } from "../../server/testing/auth-world.ts";
 import { newTestCall } from "../../server/testing/test-call.ts";
 import { setup } from "./testing/rest-setup.ts";
-
-const { describe, test } = long;
 
 const RANGE = { key: utf8("a/"), range_end: utf8("a0") };
 const basic = (login) => ({ authorization: `Basic ${btoa(login)}` });
