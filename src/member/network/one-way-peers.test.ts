@@ -53,3 +53,37 @@ test.each([
     expect((await besideClosedPort("member-2", callsBack)).statistics()[0].isActive).toBe(expected);
   },
 );
+
+test.each([
+  ["at its address", "192.0.2.2:2380", "192.0.2.2", true],
+  ["on several URLs", "127.0.0.1:2380,192.0.2.2:2380", "192.0.2.2", true],
+  ["in a pod", "0.0.0.0:2380", "192.0.2.2", true],
+  ["without a host", ":2380", "::ffff:192.0.2.2", true],
+  ["on all IPv6 addresses", "[::]:2380", "2001:db8::2", true],
+  ["at its IPv6 address", "[2001:DB8:0::2]:2380", "192.0.2.2", true],
+  ["behind NAT", "10.0.0.2:2380", "10.0.0.2", false],
+  ["behind a published port", "0.0.0.0:2380", "10.0.0.2", false],
+  ["on another port", "0.0.0.0:2390", "192.0.2.2", false],
+  ["on its port at another address", "127.0.0.1:2380,192.0.2.2:2390", "192.0.2.2", false],
+  ["nowhere", "", "192.0.2.2", false],
+])("the call-back of a process that listens %s", async (_, own, localAddress, isAsked) => {
+  const { config } = makeConfig(noGivenFlags());
+  const urls = own.split(",").flatMap((each) => (each ? `http://${each}` : []));
+  const log = { named: () => silentLogger };
+  const network = Object.assign(new SimNetwork(), {
+    localAddress,
+    sourceOf: () => "192.0.2.2",
+    resolve: (_host, done) => done(["192.0.2.2", "2001:db8::2"]),
+  });
+  const [a, b] = [new SimPeer(network, 1n), new SimPeer(network, 2n)];
+  b.transport.listens = peerTransport(
+    { ...config, "listen-peer-urls": urls },
+    undefined,
+    log,
+  ).listens;
+  network.fate = (url) => (url === b.url ? "refused" : "open");
+  a.knows(b.knows(a));
+  await network.pass(3000);
+  const [{ isActive, callBackRefusal }] = a.transport.statistics();
+  expect([isActive, /does not itself listen/.test(callBackRefusal)]).toEqual([isAsked, !isAsked]);
+});
