@@ -16,7 +16,13 @@ export const PEER_CAUSES = [
 
 export type PeerCause = (typeof PEER_CAUSES)[number];
 
-export const WAITING_CAUSES = ["no-data", "disk-full", "repair", "catching-up"] as const;
+export const WAITING_CAUSES = [
+  "no-data",
+  "disk-full",
+  "repair",
+  "catching-up",
+  "no-quorum",
+] as const;
 
 export interface Waiting {
   readonly cause: (typeof WAITING_CAUSES)[number];

@@ -1,5 +1,9 @@
 import { expect, test } from "bun:test";
-import { controlGroupLimit, controlGroupMemory } from "./control-group-limit.ts";
+import {
+  controlGroupLimit,
+  controlGroupMemory,
+  hasOwnControlGroupLimit,
+} from "./control-group-limit.ts";
 
 const limitIn = (files: Record<string, string>) => controlGroupLimit((path) => files[path] ?? "");
 
@@ -100,4 +104,18 @@ test.each([
   expect(freeWith("AnonPages:  500 kB\n")).toBe(1024);
   // The total alone would count cached files.
   expect(freeWith("")).toBeUndefined();
+});
+
+test.each([
+  ["0::/", { "memory.max": "100" }, true],
+  ["0::/", { "memory.max": "max" }, false],
+  ["0::/a", { "a/cgroup.type": "domain", "memory.max": "100" }, false],
+  ["0::/a", { "a/cgroup.type": "domain", "a/memory.max": "100", "memory.max": "100" }, true],
+  ["0::/a", { "a/cgroup.type": "domain", "a/memory.max": "200", "memory.max": "100" }, false],
+  ["4:memory:/pod", { "memory/memory.limit_in_bytes": "100" }, true],
+  ["4:memory:/pod", { "memory/memory.stat": "hierarchical_memory_limit 100" }, false],
+])("the group %s with %j has a limit of its own: %p", (group, files, expected) => {
+  const read = (path) =>
+    path === "/proc/self/cgroup" ? group : (files[path.replace("/sys/fs/cgroup/", "")] ?? "");
+  expect(hasOwnControlGroupLimit(read)).toBe(expected);
 });

@@ -31,12 +31,12 @@ function setup(reusePort = false) {
   });
   listener.openEarly(1000);
   const port = () => (listener.address as { port?: number }).port;
-  const request = async () => {
+  const request = async (paths = ["/"]) => {
     await until(() => port() !== undefined);
     const socket = connect(port()!, "127.0.0.1").on("error", () => {});
     cleanups.push(() => socket.destroy());
-    socket.write("GET / HTTP/1.1\r\nHost: a\r\n\r\n");
     await until(() => listener.connectionCount === 1);
+    socket.write(paths.map((path) => `GET ${path} HTTP/1.1\r\nHost: a\r\n\r\n`).join(""));
     return socket;
   };
   return { clock, listener, served, port, request };
@@ -50,6 +50,14 @@ test("a port that opens early accepts connections, and serves them after the sta
   expect(served).toEqual([]);
   await listener.start();
   expect(String(await once(socket, "data"))).toStartWith("HTTP/1.1 200");
+});
+
+test("a port that opens early serves the status, and nothing else on that connection", async () => {
+  const { clock, served, request } = setup();
+  clock.advance(1000);
+  const socket = await request(["/status", "/kv/a"]);
+  expect((await socket.toArray()).join("")).toMatch(/^HTTP.1.1 200.*connection: close/is);
+  expect(served).toEqual(["http://a/status"]);
 });
 
 test("a connection does not wait for the start for ever", async () => {

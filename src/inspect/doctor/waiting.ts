@@ -27,6 +27,13 @@ const FINDINGS: Readonly<Record<Waiting["cause"], Explain>> = {
     what: `${subject} serves no requests, because it is replacing its corrupt database.`,
     remedy: `${DO_NOT_STOP} Its log shows the progress. Check its disk and its memory.`,
   }),
+  "no-quorum": (subject, detail) => ({
+    check: "quorum",
+    severity: "fault",
+    what: `${subject} has started, but serves no clients until it reaches a quorum${detail && `: ${detail}`}.`,
+    remedy: "Start the other members, or fix the connections to their peer URLs.",
+    isSymptom: true,
+  }),
   "catching-up": (subject) => ({
     check: "members",
     severity: "risk",

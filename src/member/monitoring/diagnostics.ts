@@ -1,6 +1,8 @@
 /** Collects this member's diagnostics, for `cairn ctl doctor` and `GET /cluster` alike. */
+import { readFileSync } from "node:fs";
 import type { Diagnostics } from "../../api/answers/index.ts";
 import { durationText } from "../../base/go-duration.ts";
+import { hasOwnControlGroupLimit } from "../../io/index.ts";
 import { SocketPeerTransport } from "../../peer/index.ts";
 import { hexId } from "../../state/cluster/index.ts";
 import type { EdgeParts } from "../network/edge-parts.ts";
@@ -20,7 +22,12 @@ export function diagnosticsOf({
   const { archive } = instruments;
   const foreignIds = transport instanceof SocketPeerTransport ? transport.foreignClusterIds() : [];
   return {
-    settings: clusterWideSettings(config, membership.settings.values(), member.memory.limitBytes),
+    settings: clusterWideSettings(
+      config,
+      membership.settings.values(),
+      member.memory.limitBytes,
+      hasOwnControlGroupLimit(readFileSync),
+    ),
     archive: archive && {
       access: archive.access(),
       keyIds: [...archive.keyIds()],
@@ -36,6 +43,7 @@ export function clusterWideSettings(
   flags: Config,
   overrides: ReadonlyMap<string, string>,
   memoryLimitBytes: number,
+  hasOwnGroupLimit: boolean,
 ): Diagnostics["settings"] {
   const values: Record<string, unknown> = { ...flags };
   for (const [name, text] of overrides) {
@@ -49,10 +57,13 @@ export function clusterWideSettings(
   values["memory-limit"] = Number.isFinite(memoryLimitBytes) ? memoryLimitBytes : 0;
   values["auto-compaction-retention"] = retentionText(config);
   values["auto-disarm"] ||= config["compact-when-full"];
+  // An inherited limit, such as the size of a node, differs even between equal machines.
+  const isLimitChosen = flags["memory-limit"] !== 0 || hasOwnGroupLimit;
   return [...FLAGS.values()].flatMap(({ name, kind, ifDifferent }) => {
     if (ifDifferent === undefined) return [];
     const text = kind === "duration" ? durationText(Number(values[name])) : String(values[name]);
-    return [{ name, value: shownValue(name, text, "public"), isCritical: ifDifferent === "risk" }];
+    const isCritical = ifDifferent === "risk" && (name !== "memory-limit" || isLimitChosen);
+    return [{ name, value: shownValue(name, text, "public"), isCritical }];
   });
 }
 

@@ -26,8 +26,11 @@ export function readMemberStatus(
     id === memberId || !Number.isNaN(transport.activeSinceMs(id));
   const user = access.isOn() ? access.userName(context) || null : null;
   // Like MemberList, the addresses of members require a login, which outdated access rules cannot verify.
-  const { isOutdated, awaitsRestore } = member.condition();
-  const isAnonymous = isOutdated || (access.isOn() && user === null);
+  const { isReady, isOutdated, awaitsRestore } = member.condition();
+  // A member that is still joining has not received those rules yet.
+  const lacksRules =
+    isOutdated || (!isReady && !state.membership.member(memberId)?.clientUrls.length);
+  const isAnonymous = lacksRules || (access.isOn() && user === null);
   const listed = isAnonymous ? [] : members;
   const alarms = state.alarms.list().map(({ type }) => ALARM_NAMES.get(type) ?? String(type));
   return {
@@ -48,7 +51,7 @@ export function readMemberStatus(
     awaitsRestore: isAnonymous ? undefined : awaitsRestore,
     management: managementOf({ member, config }) ?? undefined,
     user,
-    isRoot: !isOutdated && (!access.isOn() || access.refuse(context, "root") === null),
+    isRoot: !lacksRules && (!access.isOn() || access.refuse(context, "root") === null),
     peerProblems: isAnonymous ? [] : peerProblemsOf({ member, config, transport }),
     otherMembers: listed
       .filter(({ id, clientUrls }) => id !== memberId && clientUrls.length > 0)
