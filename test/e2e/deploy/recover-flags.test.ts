@@ -34,3 +34,52 @@ needs("linux", "bash", "xargs").test.each([
   const variables = String(stdout).match(/(?<=^ETCD_).*/gm) ?? [];
   expect([exitCode, variables.sort().join()]).toEqual([0, expected]);
 });
+
+const allFunctions = script
+  .slice(0, script.indexOf('action=""'))
+  .replace("=/etc/etcd/etcd.conf", "=/dev/null");
+const REFUSAL = "recover: cannot tell the member's directories";
+
+needs("linux", "bash", "xargs").test.each([
+  [`etcd --data-dir=\${DIR}/b`, "DIR=/a", "/a/b"],
+  ["etcd --data-dir $ETCD_DATA_DIR", "ETCD_DATA_DIR=/a", "/a"],
+  ["etcd $OPTIONS", "'OPTIONS=--name b --data-dir /a'", "/a"],
+  ["etcd --name=%H --data-dir=/a", "", "/a"],
+  ["etcd --name=b", "", "/work/b.etcd"],
+  [`sh -c 'etcd --data-dir="\${ETCD_DATA_DIR}"'`, "ETCD_DATA_DIR=/a", "/a"],
+  ["sh -c 'etcd --data-dir=/a'", "", REFUSAL],
+  ["etcd --name=%H", "", REFUSAL],
+  [`etcd --data-dir=\${HOME}`, "", REFUSAL],
+  ["etcd --data-dir=/a --wal-dir=%S/wal", "", REFUSAL],
+  ["etcd --config-file=%E/etcd.yml", "", REFUSAL],
+])("recover.sh finds the directory of ExecStart=%j with %j", (COMMAND, VARIABLES, expected) => {
+  const program = `${allFunctions}
+    cairn() { :; }; curl() { :; }
+    systemctl() {
+      case "$*" in cat*) echo "ExecStart=$COMMAND" ;; *Working*) echo /work ;; *) echo "$VARIABLES" ;; esac
+    }
+    load_settings 2>&1
+    echo "$data"`;
+  const env = { PATH: process.env.PATH, HOME: "/root", COMMAND, VARIABLES };
+  expect(String(Bun.spawnSync(["bash", "-c", program], { env }).stdout)).toStartWith(expected);
+});
+
+needs("linux", "bash").test.each([
+  ["255", "", 0],
+  ["", "ff", 0],
+  ["2550", "ff0", 1],
+  ["", "", 1],
+])(
+  "a restore of the cluster ff that finds the IDs %j and %j exits with %d",
+  (status, peer, code) => {
+    const program = `${allFunctions}
+    on() {
+      case $2 in describe_member) echo m1 url ;; prepare_data) echo ff ;; has_cluster_id) $2 $3 ;; esac
+    }
+    ctl() { printf '"ClusterID" : ${status}\\n"MemberID" : 1\\n'; }
+    peer_get() { printf 'X-Etcd-Cluster-Id: ${peer}\\r\\n'; }
+    hosts=(m1) snapshot=$BASH at="" bump=0 confirmed=yes id=1 ETCD_INITIAL_ADVERTISE_PEER_URLS=url
+    restore`;
+    expect(Bun.spawnSync(["bash", "-c", program]).exitCode).toBe(code);
+  },
+);
