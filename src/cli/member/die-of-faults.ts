@@ -28,7 +28,8 @@ const AFTER_LOSS =
   "to rejoin as a new member, run `cairn ctl member replace` " +
   "with this member's ID, then start this member with " +
   "an empty data directory and --initial-cluster-state=existing " +
-  "(docs/guides/recovery.md, Replace a lost member)";
+  "(docs/guides/recovery.md, Replace a lost member). If you have just restored this member, and want " +
+  "to keep the restore, stop all members, and restore each with a new --initial-cluster-token";
 
 /**
  * Installs the handlers and returns the function that ends the process. An uncaught error does not

@@ -89,3 +89,8 @@ test("a restored member waits only for its stored peers, and asks the others onc
     "runs at http://b:1",
   );
 });
+
+test("only a restored member is told how to keep its restore", async () => {
+  await expect(meetStored(["a", "b"], { a: KNOWN })).rejects.toThrow("To keep this restored data");
+  await expect(meetStored(["a", "b"], { a: KNOWN }, 0)).rejects.toThrow("log is missing");
+});

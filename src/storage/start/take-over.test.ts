@@ -1,6 +1,6 @@
 // Tests conversions that are cut off after every disk operation: either etcd still finds its log,
 // or the next start of cairn continues. Also tests the refusals, which change nothing.
-import { expect } from "bun:test";
+import { expect, test as quickTest } from "bun:test";
 import { long } from "../../../test/support/marks.ts";
 import { encoded } from "../../api/index.ts";
 import { utf8 } from "../../base/bytes.ts";
@@ -22,6 +22,7 @@ import { newWorld, testMemberOptions } from "../../server/testing/stand-ins.ts";
 import { encodeMember, Membership } from "../../state/cluster/index.ts";
 import type { MemberChange } from "../../state/machine/index.ts";
 import { bootstrap } from "./bootstrap.ts";
+import { wasRestored } from "./restored-revision.ts";
 import { takeOverEtcd } from "./take-over.ts";
 
 const { test } = long;
@@ -284,4 +285,15 @@ test("a snapshot that a leader had sent to the etcd becomes the database", async
   expect(started.database.appliedIndex()).toBe(9);
   expect(started.entries.map(({ index }) => index)).toEqual([10]);
   expect(started.configuration).toEqual(configuration);
+});
+
+quickTest.each([1, 2])("only a snapshot of term 1 is from etcd's restore: %d", async (term) => {
+  const writer = new LogFileWriter();
+  const configuration = { voters: [MEMBER], learners: [] };
+  writer.add(RecordType.metadata, encoded(encodeLogMetadata, { memberId: MEMBER, clusterId: 2n }));
+  writer.add(RecordType.snapshot, encoded(encodeLogSnapshot, { index: 4, term, configuration }));
+  writer.add(RecordType.state, encoded(encodeLogState, { term, vote: 0n, commit: 4 }));
+  const { disk, options } = etcdWorld((database) => database.setApplied(4, term), writer.take());
+  await takeOverEtcd(options());
+  expect(wasRestored(disk, WAL)).toBe(term === 1);
 });

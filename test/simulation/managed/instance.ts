@@ -7,7 +7,7 @@ import type { Member } from "../../../src/server/index.ts";
 import { StartProblem } from "../../../src/storage/index.ts";
 import { initialClusterOf } from "../sim-cluster.ts";
 import { DATA_DIRECTORY, SupervisedMember, type Surroundings } from "../supervised-member.ts";
-import { type Machine, peerUrlOf, type Site } from "./site.ts";
+import type { Machine, Site } from "./site.ts";
 
 export class Instance extends SupervisedMember {
   readonly site: Site;
@@ -62,10 +62,7 @@ export class Instance extends SupervisedMember {
       followsEtcd: machine.followsEtcd,
       finder: site.finderOf(this),
       remoteCluster: () => site.remoteCluster(),
-      hasQuorum: async (url) =>
-        site
-          .serving()
-          .some(({ name, member }) => peerUrlOf(name) === url && member!.node.leader() !== 0n),
+      hasQuorum: (...request) => site.hasQuorum(...request),
     };
   }
 

@@ -104,6 +104,12 @@ export class Site {
     return this.instances().filter(({ isServing }) => isServing);
   }
 
+  async hasQuorum(url) {
+    return this.serving().some(
+      ({ name, member }) => peerUrlOf(name) === url && member.node.leader() !== 0n,
+    );
+  }
+
   leader(): Instance | undefined {
     const leaders = this.instances().filter(({ member }) => member?.node.isLeader());
     return leaders.sort((one, other) => other.member!.node.term() - one.member!.node.term())[0];

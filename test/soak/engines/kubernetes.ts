@@ -142,6 +142,25 @@ function createCluster(): void {
   expectCluster();
 }
 
+function preventSecondCluster(): void {
+  first.do(page("others="));
+  first.do(
+    `set_config "extraArgs: [{name: max-learners, value: '2'}, {name: log-level, value: info}]"`,
+  );
+  // The step keeps the other entries, and can be repeated.
+  first.do(`${page("others=")}\n${page("others=")}`);
+  const names = first.do("get_config").match(/initial-cluster-state|max-learners|log-level/g);
+  assert.deepEqual(names, ["initial-cluster-state", "max-learners", "log-level"]);
+  first.do(`set_config "extraArgs: null"\n${page("others=")}`);
+  for (const node of nodes) node.do(page("wait_for_members && kubeadm"));
+  third.do("stop_pod kube-apiserver; stop_pod etcd; mv /var/lib/etcd/member .; start_pod etcd");
+  eventually(third, `grep -r '"level":"fatal"' /var/log/pods/*_etcd-*`);
+  third.do("stop_pod etcd; ! ls /var/lib/etcd/member/wal/*.wal");
+  third.do("rm -rf /var/lib/etcd/member; mv member /var/lib/etcd");
+  third.do("start_pod etcd; start_pod kube-apiserver");
+  expectCluster();
+}
+
 /** Runs "Upgrade cairn" on the third node. */
 function switchRelease(image: string, release: string): void {
   first.do(`tag=${image}\n${page(SET_CONFIG)}`);
@@ -200,10 +219,10 @@ function restore(): void {
   const { revision } = JSON.parse(first.do("cairn ctl get any -w json")).header;
   first.do("kubectl delete configmap kept; kubectl scale deployment web --replicas 3");
   expectServiceFollowsPods(3);
-  first.do("set_config \"extraArgs: [{name: max-learners, value: '2'}]\"");
+  first.do("set_config 'serverCertSANs: [later.example]'");
   const commands = page("kubectl get events", { "10m": `${revision} --yes` });
   first.do(`${page("export ETCD_ARCHIVE_KEY_FILE")}\n${commands}`);
-  first.do("get_config | grep max-learners; set_config 'extraArgs: null'");
+  first.do("get_config | grep later.example; set_config 'serverCertSANs: null'");
   onAllNodes(page("for pod in"));
   first.do("kubectl delete pod -l app=web --now");
   expectServiceFollowsPods(1);
@@ -380,6 +399,7 @@ function replaceVolume(): void {
 
 const STEPS: readonly (readonly [name: string, run: () => void])[] = [
   ["a new cluster of three nodes", createCluster],
+  ["a node without its data starts no second cluster", preventSecondCluster],
   ["a rollback of one member, and its upgrade from the tag v3.7.1", rollBackAndUpgrade],
   ["an encrypted archive in S3", enableArchive],
   ["a restore, after which a Service follows its pods", restore],
