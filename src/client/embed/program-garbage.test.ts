@@ -6,28 +6,27 @@ const MIB = 1024 * 1024;
 test.each([
   [Infinity, 1, { measurements: 4, collections: 0 }],
   [128, 1, { measurements: 8, collections: 0 }],
-  [128, 32, { measurements: 2, collections: 2 }],
-  [48, 1, { measurements: 22, collections: 1 }],
-  [16, 1, { measurements: 64, collections: 64 }],
-  [16, 1 / 64, { measurements: 64, collections: 1 }],
-  [0, 1 / 64, { measurements: 128, collections: 128 }],
-])("with %p MiB free, 64 MiB in messages of %p MiB cost %j", (freeMib, messageMib, expected) => {
-  const counts = { measurements: 0, collections: 0 };
-  const measure = () => {
-    counts.measurements++;
-    return freeMib * MIB;
-  };
-  const noteMessage = garbageLimiter(
-    measure,
-    () => counts.collections++,
-    () => counts.collections,
-  );
-  for (let mib = 0; mib < 64; mib += messageMib) noteMessage(messageMib * MIB);
-  expect(counts).toEqual(expected);
-});
+  [128, 32, { measurements: 2, collections: 0 }],
+  [48, 1, { measurements: 22, collections: 0 }],
+  [16, 1, { measurements: 64, collections: 0 }],
+  [16, 1 / 64, { measurements: 64, collections: 0 }],
+  [0, 1 / 64, { measurements: 128, collections: 0 }],
+])(
+  "with a steady %p MiB free, 64 MiB in messages of %p MiB cost %j",
+  (freeMib, messageMib, expected) => {
+    const counts = { measurements: 0, collections: 0 };
+    const measure = () => {
+      counts.measurements++;
+      return freeMib * MIB;
+    };
+    const noteMessage = garbageLimiter(measure, () => counts.collections++);
+    for (let mib = 0; mib < 64; mib += messageMib) noteMessage(messageMib * MIB);
+    expect(counts).toEqual(expected);
+  },
+);
 
 test("the window follows the free memory, and has no limit without a shortage", () => {
-  const readings = [64, 48, -1, 500];
+  const readings = [64, 48, -1, 10, 500];
   const noteMessage = garbageLimiter(
     () => readings.shift() * MIB,
     () => {},
@@ -41,15 +40,28 @@ test("the window follows the free memory, and has no limit without a shortage", 
   ]);
 });
 
-test("during a pause, only shrinking memory causes another collection", () => {
-  const readings = [24, 30, 28, 25, 24, 21];
+test("only free memory that is below 32 MiB and falling causes a collection", () => {
+  const readings = [60, 40, 32, 24, 30, 28, 25, 24, 21];
   const collectedAt = [];
   let freeMib;
   const note = garbageLimiter(
     () => freeMib * MIB,
     () => collectedAt.push(freeMib),
-    () => collectedAt.length,
   );
   for (freeMib of readings) for (let count = 0; count < 256; count++) note(MIB / 64);
   expect(collectedAt).toEqual([24, 25, 21]);
+});
+
+test("large messages are collected each time that they use up what was freed", () => {
+  let freeMib = 20;
+  const note = garbageLimiter(
+    () => freeMib * MIB,
+    () => (freeMib = 20),
+  );
+  note(MIB);
+  for (let count = 0; count < 4; count++) {
+    freeMib -= 2;
+    note(2 * MIB);
+    expect(freeMib).toBe(20);
+  }
 });
