@@ -105,3 +105,46 @@ test("a repeated put with a TTL names the lease that it reused, and moves no dea
   world.run(6000);
   expect(await text("GET /kv/a")).toStartWith("404 ");
 });
+
+/** Lets the records age as they do while a frozen member catches up. */
+function catchUp(world) {
+  for (let second = 0; second < 40; second++) {
+    world.put("other", "v");
+    world.run(1000);
+  }
+}
+
+test.each([
+  ["POST /increment/a", undefined],
+  ["PUT /kv/a?ttl=1h", "v"],
+  ["POST /txn", '{"then":[{"put":"a","value":"w"}]}'],
+])("%s is rejected if it arrived long before its proposal", async (line, body) => {
+  const { text, send, done, world } = setup(start());
+  await text("PUT /kv/first", once("1"), "v");
+  const { kv } = world.member.api;
+  const held = Promise.withResolvers();
+  const spies = ["range", "put", "txn"].map((name) =>
+    spyOn(kv, name).mockImplementation((...call) => held.resolve(() => kv[name](...call))),
+  );
+  const response = send(line, once("2"), body);
+  const resume = await done(held.promise);
+  for (const spy of spies) spy.mockRestore();
+  catchUp(world);
+  resume();
+  expect(await (await done(response)).text()).toContain("timed out");
+  expect(await text("GET /kv/a")).toStartWith("404 ");
+  expect(await text(line, once("2"), body)).toStartWith("200 ");
+});
+
+test("a slow upload is not rejected for its age", async () => {
+  const { text, send, done, world } = setup(start());
+  await text("PUT /kv/first", once("1"), "v");
+  const reading = Promise.withResolvers();
+  const body = new ReadableStream({ pull: reading.resolve }, { highWaterMark: 0 });
+  const response = send("PUT /kv/a", once("2"), body);
+  const upload = await done(reading.promise);
+  catchUp(world);
+  upload.enqueue(utf8("v"));
+  upload.close();
+  expect((await done(response)).status).toBe(200);
+});
