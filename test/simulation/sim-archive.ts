@@ -196,6 +196,7 @@ class Life {
       lastWriteIndex: () => feed.lastWriteIndex(),
       catchUp: () => this.#wait(() => feed.catchUp()),
       read: (after, bytesMax) => this.#wait(() => feed.read(after, bytesMax)),
+      databaseBytes: () => feed.databaseBytes(),
       openIndex: () => feed.openIndex(),
       openDatabase: () => this.#wait(() => feed.openDatabase()),
       hash: () => this.#wait(() => feed.hash()),

@@ -1,10 +1,12 @@
 /** Finds out whether a member may mark its own timeline as current, without an operator's command. */
 import type { ArchiveFiles } from "../format/archive-files.ts";
+import { clusterOf } from "../format/names.ts";
 import type { Instance } from "../timeline/begin-epoch.ts";
-import { hasDatabase } from "../timeline/find-moment.ts";
+import { hasDatabase, timelineOf } from "../timeline/find-moment.ts";
 import { TakenOver } from "../timeline/taken-over.ts";
+import { findEnd, type Position } from "../timeline/timeline-end.ts";
 import type { Catalog } from "./catalog.ts";
-import { retireTimeline } from "./current-timeline.ts";
+import { readCurrent, retireTimeline } from "./current-timeline.ts";
 import { type Candidate, successionRivals } from "./own-timeline.ts";
 import { readCatalog, readLineage } from "./read-catalog.ts";
 
@@ -25,6 +27,17 @@ export async function maySucceed(
   const rivals = successionRivals({ names, current, timelines }, candidate);
   for (const name of rivals ?? []) if (await hasDatabase(archive, name)) return false;
   return rivals !== null;
+}
+
+/** Returns the end of the timeline that is current in place of a vanished one, unless it may be a test copy's. */
+export async function findReplacement(
+  archive: ArchiveFiles,
+  own: string,
+): Promise<Position | null> {
+  const current = (await readCurrent(archive))?.timeline || own;
+  if (current === own || clusterOf(current) !== clusterOf(own)) return null;
+  const origin = (await timelineOf(archive, current))?.origin;
+  return origin === "first" || origin === "rollback" ? findEnd(archive, current) : null;
 }
 
 /** Keeps other instances from continuing the old timelines beside the new one. */

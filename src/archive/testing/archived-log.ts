@@ -196,6 +196,10 @@ export class ArchivingMember implements LogSource {
     return null;
   }
 
+  databaseBytes(): number {
+    return this.#log.machine.database.sizeBytes();
+  }
+
   async openDatabase() {
     const { database } = this.#log.machine;
     this.appliedIndex = this.#log.entries.length;

@@ -1,8 +1,16 @@
 // Two instances of a single member must never serve at the same time.
-import { expect, test } from "bun:test";
+import { expect, spyOn, test } from "bun:test";
+import { encodePutRequest } from "../../api/index.ts";
+import { utf8 } from "../../base/bytes.ts";
+import { ENTRY_COMMAND } from "../../base/entry-kind.ts";
+import { pause } from "../../io/index.ts";
+import { CommandKind } from "../../state/machine/index.ts";
+import { commandOf } from "../../state/machine/testing/machine-fixture.ts";
+import { ArchiveProblem, MissingKey } from "../format/archive-problem.ts";
+import { logName } from "../format/names.ts";
 import { ArchiveFixture } from "../testing/archive-fixture.ts";
 import { ArchivingMember } from "../testing/archived-log.ts";
-import { OWNERSHIP_LEASE_MS, skipAhead } from "./timeline-end.ts";
+import { appendObject, OWNERSHIP_LEASE_MS, skipAhead } from "./timeline-end.ts";
 
 /** Returns an owner that has just renewed its strict lease. */
 async function startOwner() {
@@ -47,4 +55,134 @@ test("skipping ahead in the log stops before another instance's takeover", async
   const { previous } = await fixture.takeOver(timeline, true);
   expect(await skipAhead(fixture.log.files, from)).toEqual(previous);
   expect(await skipAhead(fixture.log.files, previous)).toBeNull();
+});
+
+/** Returns an idle owner, and a function that puts back a copy of the bucket from before its takeover. */
+async function startSecondOwner() {
+  const { fixture, owner: first, timeline } = await startOwner();
+  const { log, store } = fixture;
+  const copy = new Map(store.objects);
+  fixture.write(first);
+  await Promise.all([first.archiver.stop(1000), log.advance(1000)]);
+  const instance = { id: "second", host: "member", isSynced: true };
+  const owner = new ArchivingMember(log, first.epoch, { instance, needsArchive: true });
+  Object.assign(owner, { isLeading: true, isAloneInCluster: true });
+  for (let object = 0; object < 2; object++) {
+    fixture.write(owner);
+    await log.advance(5000);
+  }
+  const putBack = () => {
+    store.objects.clear();
+    for (const [name, bytes] of copy) store.objects.set(name, bytes);
+  };
+  return { fixture, owner, timeline, putBack };
+}
+
+const NEXT_STEPS = {
+  read: ({ owner }) => owner.archiver.isOwner(),
+  write: ({ fixture, owner }) => fixture.write(owner),
+  stop: ({ owner }) => void owner.archiver.stop(5000),
+};
+
+async function expectStepDown(run, step) {
+  const { fixture, owner } = run;
+  const names = [...fixture.store.objects.keys()];
+  NEXT_STEPS[step](run);
+  await fixture.log.advance(2000);
+  expect([owner.takenOver?.name, [...fixture.store.objects.keys()]]).toEqual(["TakenOver", names]);
+}
+
+test.each(Object.keys(NEXT_STEPS))("a %s leaves an older copy to its new owner", async (step) => {
+  const run = await startSecondOwner();
+  run.putBack();
+  const { end } = await run.fixture.takeOver(run.timeline, true);
+  expect(end.epoch).toBeLessThan(run.owner.epoch.epoch);
+  await expectStepDown(run, step);
+});
+
+test.each(Object.keys(NEXT_STEPS))("a %s repairs an older copy without an owner", async (step) => {
+  const run = await startSecondOwner();
+  const { fixture, owner } = run;
+  run.putBack();
+  NEXT_STEPS[step](run);
+  await fixture.log.advance(5000);
+  expect(owner.takenOver).toBeNull();
+  expect((await fixture.restore({ kind: "newest" })).index).toBe(owner.appliedIndex);
+});
+
+test("a repair does not rely on the lease", async () => {
+  const run = await startSecondOwner();
+  run.owner.archiver.isOwner();
+  await run.fixture.log.advance(1);
+  run.putBack();
+  await run.fixture.takeOver(run.timeline, true);
+  await expectStepDown(run, "stop");
+});
+
+test("another object with the last number is noticed although its writer's clock is slow", async () => {
+  const run = await startSecondOwner();
+  const end = run.owner.archiver.position();
+  await run.fixture.store.remove(logName(run.timeline, end.number));
+  const object = { ...end, instance: "other", wallMs: 1, entries: [], marks: [] };
+  await appendObject(run.fixture.log.files, { ...end, number: end.number - 1 }, object);
+  await expectStepDown(run, "write");
+});
+
+test.each([0, 2])("a reverted machine finds its future, less %d removed objects", async (count) => {
+  const run = await startSecondOwner();
+  const { log, store } = run.fixture;
+  let end = run.owner.archiver.position();
+  for (let at = 0; at < 3; at++) {
+    if (at < count) await store.remove(logName(run.timeline, end.number));
+    ({ end } = await appendObject(log.files, end, { ...end, entries: [], marks: [] }));
+  }
+  await expectStepDown(run, "read");
+});
+
+test.each([new ArchiveProblem("corrupt"), new MissingKey("withdrawn")])(
+  "a last object that cannot be read does not end its owner (%#)",
+  async (error) => {
+    const { fixture, owner, timeline } = await startSecondOwner();
+    const last = logName(timeline, owner.archiver.position().number);
+    const read = fixture.store.read.bind(fixture.store);
+    fixture.store.read = (name) => (name === last ? Promise.reject(error) : read(name));
+    expect(owner.archiver.isOwner()).toBe(false);
+    await fixture.log.advance(1);
+    expect(owner.archiver.isOwner()).toBe(true);
+  },
+);
+
+test("a write takes two round trips after a lapse, and one within the lease", async () => {
+  const { fixture, owner } = await startSecondOwner();
+  fixture.store.faults = { delay: () => pause(fixture.clock, 100) };
+  for (const roundTrips of [2, 1]) {
+    fixture.write();
+    owner.committed = () => fixture.log.entries.length;
+    owner.read = async (after) => fixture.log.entries.slice(after);
+    expect(owner.archiver.applyLimit()).toBe(owner.appliedIndex);
+    await fixture.log.advance(roundTrips * 100 + 1);
+    expect(owner.archiver.applyLimit()).toBe(++owner.appliedIndex);
+  }
+});
+
+test.each([
+  [100, 5, 0],
+  [20_000, 2, 1],
+])("checks read a last object of %d bytes %d times", async (bytes, reads, addedObjects) => {
+  const { fixture, owner, timeline } = await startOwner();
+  const { log, store } = fixture;
+  const put = { key: utf8("a"), value: new Uint8Array(bytes) };
+  const data = commandOf(CommandKind.put, 2, encodePutRequest, put);
+  log.apply({ index: ++owner.appliedIndex, term: log.entries[0].term, kind: ENTRY_COMMAND, data });
+  await log.advance(4000);
+  const { number } = owner.archiver.position();
+  const read = spyOn(store, "read");
+  for (let check = 0; check < 5; check++) {
+    owner.archiver.isOwner();
+    await log.advance(4000);
+  }
+  expect(read.mock.calls.filter(([name]) => name === logName(timeline, number))).toHaveLength(
+    reads,
+  );
+  expect(owner.archiver.position().number).toBe(number + addedObjects);
 });

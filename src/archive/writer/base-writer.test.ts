@@ -3,7 +3,8 @@ import { openTestDatabase } from "../../database/testing/open-test-database.ts";
 import { SimClock } from "../../io/testing/sim-clock.ts";
 import { isArchiveError } from "../format/archive-problem.ts";
 import { ArchiveFixture } from "../testing/archive-fixture.ts";
-import { BaseWriter } from "./base-writer.ts";
+import { ArchivingMember } from "../testing/archived-log.ts";
+import { BaseWriter, hasShrunk } from "./base-writer.ts";
 
 test("a base waits for a database that is behind the log without a busy loop", async () => {
   const clock = new SimClock();
@@ -39,3 +40,34 @@ test("a base whose database was revoked fails with an error that the archiver re
     expect.stringContaining("stalled"),
   ]);
 });
+
+test.each([
+  [32, 16, 1, true],
+  [31, 15.5, 1, false],
+  [100, 51, 1, false],
+  [100, 1, 0, false],
+])("from %d to %p MiB with %d later entries, a base is due: %p", (from, to, entries, isDue) => {
+  const base = { sizeBytes: from * 2 ** 20, mark: { index: 5 } };
+  expect(hasShrunk(base, 5 + entries, to * 2 ** 20)).toBe(isDue);
+});
+
+test.each([
+  [true, 2],
+  [false, 1],
+])(
+  "a shrunken store whose archive is its only copy (%p) stops with %d bases",
+  async (archiveIsOnlyCopy, count) => {
+    const fixture = new ArchiveFixture();
+    const { log, store } = fixture;
+    const member = new ArchivingMember(log, null, { archiveIsOnlyCopy });
+    Object.assign(member, { isLeading: true, isAloneInCluster: true });
+    fixture.write(member);
+    await log.advance(5000);
+    fixture.write(member);
+    await log.advance(2000);
+    // A base that is really 16 MiB larger would make this test slow.
+    member.databaseBytes = () => -(16 << 20);
+    await Promise.all([member.archiver.stop(5000), log.advance(5000)]);
+    expect([...store.objects.keys()].filter((name) => name.includes("/base/"))).toHaveLength(count);
+  },
+);

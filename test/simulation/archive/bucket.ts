@@ -103,6 +103,17 @@ export class Bucket {
     this.#removed.clear();
   }
 
+  /** Copies the objects, and returns a function that puts the copy back in place of all that exist then. */
+  copy(): () => void {
+    const { objects, modifiedMs } = this.#store.inner;
+    const [copied, times] = [new Map(objects), new Map(modifiedMs)];
+    return () => {
+      this.empty();
+      for (const [name, bytes] of copied) objects.set(name, bytes);
+      for (const [name, timeMs] of times) modifiedMs.set(name, timeMs);
+    };
+  }
+
   disturb(kind: LinkFault, durationMs: number, process: SimProcess | null): void {
     const stage = this.#stage;
     stage.announce(`store ${kind}`, `for ${process?.name ?? "all"}, ${Math.round(durationMs)} ms`);

@@ -96,6 +96,10 @@ export class Instance extends SupervisedMember {
     return this.#archiver?.timeline() ?? "";
   }
 
+  isArchiverIdle(): boolean {
+    return this.#archiver!.isIdle();
+  }
+
   get clockOffsetMs(): number {
     const last = this.clockErrors.at(-1);
     return last?.toMs === Number.POSITIVE_INFINITY ? last.offsetMs : 0;

@@ -449,6 +449,16 @@ const MUTANTS: readonly [name: string, finder: Mode | NamedTest, ...edits: Edit[
       'if (comparison.kind === "rolled-back") return reject(reason);',
     ),
   ],
+  [
+    "a free next name proves that the log is still this instance's",
+    "synced",
+    edit("archive/timeline/ownership.ts", "this.#verifyLast(position),", ""),
+  ],
+  [
+    "an upload after a lapse precedes its check",
+    "synced",
+    edit("archive/writer/timeline-writer.ts", "await this.#deps.beforeWrite();", ""),
+  ],
 ];
 
 export const archiveMutants: readonly Incident[] = MUTANTS.map(([name, finder, ...edits], at) => ({

@@ -13,6 +13,7 @@ import type { Action, Profile } from "./profile.ts";
 import { checkProgress, checkStart, TAKEOVER_MS_MAX } from "./progress-checks.ts";
 import { isAmbiguous, Rejections } from "./rejections.ts";
 import { RestoreChecks, restore, restoredDisk } from "./restores.ts";
+import { checkRewind, drawRewind } from "./rewind.ts";
 import { between, DAY_MS, HOUR_MS, MINUTE_MS, type Stage, scaled } from "./stage.ts";
 
 /** Time after which the platform kills an instance that it told to stop. */
@@ -76,6 +77,8 @@ export class Operator {
       if (this.#random.chance(0.3)) await this.#restores.probe();
     }
     await this.#finish();
+    if (this.#isCluster || this.#random.chance(0.6)) return;
+    await checkRewind(this.#stage, this.#profile, drawRewind(this.#random));
   }
 
   async #begin(): Promise<void> {
