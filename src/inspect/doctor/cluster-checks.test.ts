@@ -1054,11 +1054,11 @@ test.each([
   expect(clusterSummary(facts, findings, null).startsWith("All is well")).toBe(note === undefined);
 });
 
-test("a single member that unknown peers list is a risk, and its force flag is not", () => {
+test("a single member that unknown peers list is a fault, and its force flag is harmless", () => {
   const own = { ...REPORT, hasForceFlag: true, unknownPeerUrls: ["http://m1:2380"] };
   const facts = cluster({ members: [member(2, { report: own })] });
   expect(diagnose(facts)).toMatchObject([
-    { severity: "risk", what: expect.stringContaining("http://m1:2380") },
+    { severity: "fault", what: expect.stringContaining("http://m1:2380") },
   ]);
   expect(inconclusiveChecks(facts, [])).toEqual([]);
 });
