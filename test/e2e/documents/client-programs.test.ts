@@ -54,6 +54,17 @@ test("the first program writes and reads a key", async () => {
   expect(await run(saveProgram("hello.mts"))).toBe("hello\n");
 });
 
+test("one of five overlapping bookings succeeds, also after 200 earlier ones", async () => {
+  await using kv = connect(url);
+  const [code] = /^const book = .*?(?=^```)/ms.exec(page)!;
+  const script = new Bun.Transpiler({ loader: "ts" }).transformSync(code);
+  const book = new Function("kv", `${script}; return book;`)(kv);
+  const hour = (count: number) => new Date(count * 3_600_000).toISOString();
+  await Promise.all(Array.from({ length: 200 }, (_, i) => kv.put(`room/${hour(i)}`, hour(i + 1))));
+  const results = await Promise.all([0, 1, 2, 3, 4].map((i) => book(hour(200 + i), hour(210 + i))));
+  expect(results.filter(Boolean)).toHaveLength(1);
+});
+
 test("the lock program waits for the holder, gets a larger token, and releases the lock", async () => {
   await using kv = connect(url);
   const held = await kv.lock("jobs/daily");
