@@ -26,15 +26,18 @@ test.each([
   [{ "grpc-metadata-authorization": "a" }, "a"],
   [{ "grpc-metadata-authorization": "b", authorization: "Bearer a" }, "a"],
   [{ authorization: "b", "grpc-metadata-token": "a" }, "a"],
-])("the headers %j give the token %p, and the gateway ignores certificates", (fields, token) => {
-  const headers = new Headers(fields);
-  expect(callContext(headers, INFO)).toMatchObject({ token, peerName: "", viaGateway: true });
-  expect(pageContext({ headers }, INFO)).toMatchObject({
-    token,
-    peerName: "ann",
-    viaGateway: false,
-  });
-});
+])(
+  "the headers %j give the token %p, and a certificate counts only on request",
+  (fields, token) => {
+    const headers = new Headers(fields);
+    expect(callContext(headers, INFO)).toMatchObject({ token, peerName: "ann", viaGateway: true });
+    expect(pageContext({ headers }, INFO)).toMatchObject({
+      token,
+      peerName: "ann",
+      viaGateway: false,
+    });
+  },
+);
 
 test("a page gets an error instead of a caller if the headers are invalid", () => {
   const headers = new Headers({ "grpc-timeout": "x" });

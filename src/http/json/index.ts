@@ -1,5 +1,6 @@
-export { callContext } from "./call-context.ts";
+export { callContext, tokenOf } from "./call-context.ts";
 export type { CallCounters } from "./call-counters.ts";
+export { mayUseCertificate } from "./certificate-use.ts";
 export { type GatewayOptions, gatewayPart } from "./gateway.ts";
 export { HeldBytes } from "./held-bytes.ts";
 export { errorResponse, gatewayError, httpStatus } from "./http-status.ts";

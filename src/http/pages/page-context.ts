@@ -8,8 +8,7 @@ export function pageContext(
   info: RequestInfo,
   nowMs: () => number,
 ): CallContext | EtcdError {
-  const context = callContext(request.headers, info, nowMs);
+  const context = callContext(request.headers, info, nowMs, true);
   if (context instanceof EtcdError) return context;
-  // Only etcd's JSON gateway ignores users in certificates.
-  return { ...context, peerName: info.peerName, viaGateway: false, isCairnClient: true };
+  return { ...context, isCairnClient: true };
 }

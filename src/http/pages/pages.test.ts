@@ -163,22 +163,23 @@ test("hosts, origins and certificate names are checked as configured", async () 
   expect([await origin("https://c"), await origin("http://c")]).toEqual(["https://c", null]);
 });
 
-test("a certificate's name is no user of the gateway, and said to be none", async () => {
+test("the gateway rejects administration by a certificate's name, in etcd's words", async () => {
   let count = true;
   const app = testApplication({ certificateNamesCount: () => count, hostWhitelist: ["other"] });
   const put = { method: "POST", body: '{"key":"YQ=="}' };
   const named = { isTls: true, peerName: "alice" };
-  const refused = await app.fetch("/v3beta/kv/put", put, named);
+  const refused = await app.fetch("/v3beta/kv/compaction", put, named);
   expect([refused.status, await refused.text()]).toEqual([
     400,
     "CommonName of client sending a request against gateway will be ignored and not used as expected\n",
   ]);
-  expect((await app.fetch("/v3/kv/put", put, named)).status).toBe(400);
+  expect((await app.fetch("/v3/kv/compaction", put, named)).status).toBe(400);
+  expect((await app.fetch("/v3/kv/put", put, named)).status).toBe(200);
   expect((await app.fetch("/other/v3/kv/put", put, named)).status).toBe(404);
   expect((await app.fetch("/version", {}, named)).status).toBe(200);
-  expect((await app.fetch("/v3/kv/put", put, { isTls: true })).status).toBe(200);
+  expect((await app.fetch("/v3/kv/compaction", {}, { isTls: true })).status).toBe(501);
   count = false;
-  expect((await app.fetch("/v3/kv/put", put, named)).status).toBe(200);
+  expect((await app.fetch("/v3/kv/compaction", {}, named)).status).toBe(501);
 });
 
 test("a probe that is answered with no is in the log, in etcd's words", async () => {

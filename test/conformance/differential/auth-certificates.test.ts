@@ -78,10 +78,10 @@ needs("etcd").describe("differential: users by certificate", () => {
     TEST_MS,
   );
 
-  test("the JSON gateway refuses whoever shows a certificate with a name", async () => {
+  test("the JSON gateway refuses administration by a certificate with a name", async () => {
     const answers = members.map(async ({ ports }) => {
-      const url = `https://localhost:${ports.client}/v3/kv/range`;
-      const answer = await fetch(url, { method: "POST", body: '{"key":"YQ=="}', tls });
+      const url = `https://localhost:${ports.client}/v3/auth/user/list`;
+      const answer = await fetch(url, { method: "POST", body: "{}", tls });
       return [answer.status, await answer.text()];
     });
     const [expected, seen] = await Promise.all(answers);

@@ -40,6 +40,7 @@ function testClients() {
     const etcdctl = "etcdctl --endpoints=https://localhost:2379";
     const commands = `${etcdctl} del greeting; ./put; ${etcdctl} get greeting`;
     expect(await terminal.type(commands)).toMatch(/^hello$/m);
+    expect(await python(gateway)).toContain("[b'hello']");
   });
 
   test("Patroni takes its leader lock", async () => {
@@ -52,7 +53,7 @@ print("leader:", Etcd3(${JSON.stringify({ ...node, ...etcd3 })}).attempt_to_acqu
     expect(output).toContain("leader: True");
   });
 
-  test("the HTTP API identifies the user once authentication is enabled", async () => {
+  test("both APIs identify the user once authentication is enabled", async () => {
     await terminal.type(`export ETCDCTL_ENDPOINTS=https://localhost:2379
 etcdctl del greeting; etcdctl user add root --no-password; etcdctl user grant-role root root; etcdctl auth enable`);
     expect(await python(http)).toMatch(/^hello$/m);
