@@ -84,8 +84,8 @@ const ROWS: readonly Row[] = [
     "full",
     "needless-alarm",
     RECLAIMER,
-    'store.revision() > store.compactRevision()) this.#compact("quota");',
-    'store.revision() > store.compactRevision() + 10) this.#compact("quota");',
+    '("quota") && store.revision() > store.compactRevision())',
+    '("quota") && store.revision() > store.compactRevision() + 10)',
   ],
 ];
 

@@ -12,6 +12,7 @@ import { guards } from "./guards.ts";
 import { incidents } from "./incidents.ts";
 import { lifecycleMutants } from "./lifecycle/mutants.ts";
 import { managedMutants } from "./managed/mutants.ts";
+import { sharingMutants } from "./sharing/mutants.ts";
 
 const mutants = [
   ...incidents,
@@ -20,6 +21,7 @@ const mutants = [
   ...managedMutants,
   ...lifecycleMutants,
   ...diskMutants,
+  ...sharingMutants,
   ...planMutants,
   ...raftMutants,
 ];

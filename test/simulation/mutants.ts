@@ -1,6 +1,7 @@
 // Puts each incident of incidents.ts into a copy of the tree and runs the simulator there until it finds it.
 // If a mutant names a test, that test is run instead and must fail.
-//   bun test/simulation/mutants.ts [--guards | --archive | --managed | --lifecycle | --disk | --plan] [--only 3] [--seeds 2000] [--seed 1]
+//   bun test/simulation/mutants.ts [--guards | --archive | --managed | --lifecycle | --disk | --sharing | --plan]
+//     [--only 3] [--seeds 2000] [--seed 1]
 // Prints a table; ends with 1 when one was not found. An edit that no longer fits the code ends the run.
 
 import { parseArgs } from "node:util";
@@ -12,6 +13,7 @@ import { guards } from "./guards.ts";
 import { type Incident, incidents, type NamedTest } from "./incidents.ts";
 import { lifecycleMutants } from "./lifecycle/mutants.ts";
 import { managedMutants } from "./managed/mutants.ts";
+import { sharingMutants } from "./sharing/mutants.ts";
 
 const RUN_SECONDS_MAX = 900;
 const FOUND = /^seed (\d+): ([\w-]+): (.*)$/m;
@@ -31,6 +33,8 @@ const { values } = parseArgs({
     lifecycle: { type: "boolean", default: false },
     /** The defenses against a bad disk, which the disk simulation must check. */
     disk: { type: "boolean", default: false },
+    /** The invariants of a shared store. */
+    sharing: { type: "boolean", default: false },
     /** The guards of the pure decisions, which the enumeration must check. */
     plan: { type: "boolean", default: false },
     /** One kind of run only. */
@@ -44,6 +48,7 @@ const BY_FOLDER = {
   managed: managedMutants,
   lifecycle: lifecycleMutants,
   disk: diskMutants,
+  sharing: sharingMutants,
 };
 const FOLDER = Object.keys(BY_FOLDER).find((name) => values[name]);
 const MAIN = `test/simulation/${FOLDER ?? "."}/main.ts`;
