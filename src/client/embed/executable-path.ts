@@ -89,6 +89,12 @@ export function startFailureText(
   error: NodeJS.ErrnoException,
   isMusl: () => boolean = runsOnMusl,
 ): string {
+  if (error.code === "EACCES") {
+    return (
+      `${error.message}. Run "chmod 755" on that file before you package it, use a ZIP tool that keeps ` +
+      'permissions, and do not mount its file system with "noexec"'
+    );
+  }
   if (error.code !== "ENOENT") return error.message;
   if (!existsSync(path)) return `${path} is missing. ${TRACING_ADVICE}`;
   const [own, platform] = isMusl() ? ["musl", `${PLATFORM}-musl`] : ["glibc", PLATFORM];
