@@ -19,7 +19,7 @@ const DIFFERENCES = {
   "a first member without its data exits":
     /^grown (empty|old-copy) itself .* (healthy|returning)|^grown old-copy all/,
   "a member that has lost its log does not vote again": /empty all (existing|.* returning)/,
-  "a restored member keeps its data beside its former peers": /^grown restored-alone/,
+  "a restored member exits beside the quorum of its former peers": /^grown restored-alone/,
   "a restored member does not start if a former peer knows it":
     /restored-alone all new unforced healthy/,
   "a forgotten --force-new-cluster is refused": /^recovered .* forced healthy/,
@@ -49,6 +49,15 @@ test("the recorded starts differ from etcd's exactly where a documented rule app
   expect(CELLS.filter(differs)).toEqual(CELLS.filter(hasRule));
 });
 
+test("no cell serves two histories where etcd serves one", () => {
+  const isSplit = (step) => new Set(step.match(/serves[^,;]*/g)).size > 1;
+  const isWorse = (cell) =>
+    recorded[cell].cairn.some(
+      (step, at) => isSplit(step) && !isSplit(recorded[cell]["etcd-3.5.30"][at]),
+    );
+  expect(CELLS.filter(isWorse)).toEqual([]);
+});
+
 long.test.each(SAMPLE)("m0 starts as recorded: %s", async (cell) => {
   const site = await Site.create(cairnCommand);
   const steps = recorded[cell].cairn.map(withoutDoctor);
@@ -60,9 +69,6 @@ long.test.each(SAMPLE)("m0 starts as recorded: %s", async (cell) => {
         observed = `${step}: ${await site.observe()}`;
         return observed === expected;
       }).finally(() => expect(observed).toBe(expected));
-      // The verdict of doctor also depends on the machine's load, so only this finding is checked.
-      if (cell.includes("restored-alone") && step === "peers return")
-        await until(async () => (await site.doctor()).stdout.includes("m0 runs alone"));
     });
   } finally {
     await site.remove();
