@@ -65,7 +65,8 @@ export const clusterDivergences: readonly Divergence[] = [
     section: "clusters",
     topic: "A first member without its data, whose `--initial-cluster` lists only itself",
     etcd: "May catch up under its old ID",
-    cairn: "[Exits](offline-recovery.md#a-first-member-without-its-data) when the leader connects",
+    cairn:
+      "[Exits](offline-recovery.md#a-first-member-without-its-data) when a former peer connects",
   },
   {
     id: "force-new-cluster-whole-log",
@@ -102,7 +103,8 @@ export const clusterDivergences: readonly Divergence[] = [
     section: "clusters",
     topic: "A member behind NAT or a proxy",
     etcd: "Takes part if it can connect to its peers",
-    cairn: "Must also accept connections on its registered peer URL",
+    cairn:
+      "Must also accept connections on its registered peer URL. A proxy must pass TCP or HTTP upgrades",
   },
   {
     id: "names-before-start",
