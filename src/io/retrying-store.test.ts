@@ -240,3 +240,18 @@ test("only hedges and probes ask for a new connection", async () => {
   await settle(store.list(""));
   expect(attempts).toEqual([false, true, true]);
 });
+
+test.each([
+  ["a shared store uses new connections for a minute", "readVersion", true],
+  ["another store keeps using its connections", "read", false],
+])("after a hedge, %s", async (_name, method, isShared) => {
+  const attempts = [];
+  const send = async (...args) => attempts.push(args.at(-1).needsNewConnection) > 1 || never();
+  const { store, settle, clock } = setUp({ [method]: send, create: send });
+  await settle(store[method]("a", ""));
+  for (const waitMs of [59_000, 2000]) {
+    await settle(pause(clock, waitMs));
+    await settle(store.create("a", BYTES));
+  }
+  expect(attempts).toEqual([false, true, isShared, false]);
+});

@@ -64,3 +64,8 @@ test("an executable that cannot be run is blamed on the C library, or on file tr
   expect(startFailureText(import.meta.path, error, () => true)).toMatch(/than musl.*-musl/);
   expect(startFailureText("/no/such/file", error)).toContain("outputFileTracingIncludes");
 });
+
+test("an executable that may not be run is explained with the remedy", () => {
+  const error = { code: "EACCES", message: "spawn cairn EACCES" };
+  expect(startFailureText("cairn", error)).toMatch(/^spawn cairn EACCES.*chmod 755/);
+});

@@ -1,6 +1,6 @@
 // The requests that are sent to each kind of bucket, and the handling of every kind of response.
 
-import { afterAll, describe, expect, test } from "bun:test";
+import { afterAll, describe, expect, spyOn, test } from "bun:test";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -247,4 +247,55 @@ test("an attempt that needs a new connection takes none from the pool", async ()
   await backend.read("a", attempt);
   await backend.create("a", BYTES, attempt);
   expect(new Set(ports).size).toBe(pooled + 2);
+});
+
+describe("the requests of a shared store", () => {
+  const date = new Date(1e12).toUTCString();
+  const replace = () => openBackend("s3://bucket", ENVIRONMENT).replace("a", BYTES, '"1"', ATTEMPT);
+  const read = (known) => openBackend("s3://bucket", ENVIRONMENT).readVersion("a", known, ATTEMPT);
+  const stubFetch = (init) =>
+    spyOn(globalThis, "fetch").mockImplementation(async () => new Response(null, init));
+
+  test.each([
+    [404, "NoSuchKey"],
+    [409, "ConditionalRequestConflict"],
+    [412, "PreconditionFailed"],
+    [429, "TooManyRequests"],
+  ])("%d leaves a replacement unconfirmed", async (status, code) => {
+    const conditions = [];
+    respond = ({ headers }) => {
+      conditions.push(headers.get("if-match"), headers.get("if-none-match"));
+      return xmlError(status, code);
+    };
+    expect([await replace(), conditions]).toEqual([null, ['"1"', null]]);
+  });
+
+  test.each([403, 503])("%d fails a replacement", async (status) => {
+    respond = () => xmlError(status, "Other");
+    expect(await replace().catch((error) => error)).toMatchObject({ status });
+  });
+
+  test("a 304 may state the object's length, and is valid only for a conditional read", async () => {
+    using _ = stubFetch({ status: 304, headers: { date, "content-length": "100" } });
+    expect(await read('"1"')).toEqual({ version: '"1"', dateMs: 1e12, bytes: null });
+    await expect(read("")).rejects.toThrow("304");
+    await expect(replace()).rejects.toThrow("304");
+  });
+
+  test.each([{ date }, { etag: '"1"' }])("a response with only %j is an error", async (headers) => {
+    using _ = stubFetch({ headers });
+    await expect(read("")).rejects.toThrow("lacks the header ETag or Date");
+  });
+
+  test.each([
+    ["gs", "one write per second", {}],
+    ["azblob", "only for S3", {}],
+    ["s3", "is in R2", { AWS_ENDPOINT_URL: "https://account.r2.cloudflarestorage.com" }],
+    ["s3", "is in R2", { AWS_ENDPOINT_URL: "https://account.eu.r2.cloudflarestorage.com/" }],
+  ])("%s is refused before any request: %s", async (scheme, cause, variables) => {
+    using fetch = stubFetch({ status: 500 });
+    const backend = openBackend(`${scheme}://bucket`, { ...ENVIRONMENT, ...variables });
+    await expect(backend.readVersion("a", "", ATTEMPT)).rejects.toThrow(cause);
+    expect(fetch).not.toHaveBeenCalled();
+  });
 });
