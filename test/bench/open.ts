@@ -1,12 +1,22 @@
-/** `npm run bench:open` measures a Node script that opens a directory with 1,000 keys and reads one, until its exit. */
+/**
+ * `npm run bench:open -- [directory | bucket | paced [SECONDS]]` runs the first two parts by default. "directory" measures
+ * a Node script that opens 1,000 keys and reads one, until its exit. "paced" takes ten minutes by default.
+ */
 import assert from "node:assert/strict";
 import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { open } from "../../src/client/embed/main.ts";
 import { until } from "../support/until.ts";
 import { createProject, membersOf, startProgram } from "../support/user-project.ts";
+import { measureBuckets, measurePaced } from "./open-bucket.ts";
 
 const RUNS = 11;
+const PARTS = { directory: measureDirectory, bucket: measureBuckets, paced: measurePaced };
+const [part, seconds = 600] = process.argv.slice(2);
+assert(
+  part === undefined || (part in PARTS && seconds > 0),
+  "expected directory, bucket or paced [SECONDS]",
+);
 const project = await createProject();
 const store = join(project, "store");
 const untilStopped = () => until(() => membersOf(store).length === 0);
@@ -28,7 +38,7 @@ async function measure(name, run, prepare = () => {}) {
   console.log(`${name}: median ${times[RUNS >> 1]} ms (${times[0]} to ${times.at(-1)})`);
 }
 
-try {
+async function measureDirectory() {
   await measure("empty script", () => Bun.spawn(["node", "--input-type=module", "-e", "0"]).exited);
   const kv = await open(store);
   await Promise.all(Array.from({ length: 1000 }, (_, at) => kv.put(`key/${at}`, String(at))));
@@ -36,6 +46,11 @@ try {
   await kv.close();
   await measure("member stopped (goal 300 ms)", readKey, untilStopped);
   await untilStopped();
+}
+
+try {
+  for (const name of part ? [part] : ["directory", "bucket"])
+    await PARTS[name](project, Number(seconds));
 } finally {
   rmSync(project, { recursive: true });
 }
