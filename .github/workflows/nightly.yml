@@ -25,6 +25,7 @@ jobs:
           - .ci/delay-archive && npm test -- --phase=processes
           - npm run sim -- --seeds 5000 --seed "$CAIRN_SEED"
           - npx bun test/simulation/archive/main.ts --seeds 10000 --seed "$CAIRN_SEED"
+          - npx bun test/simulation/sharing/main.ts --seeds 2000 --seed "$CAIRN_SEED"
           - npm run sim:managed -- --seeds 5000 --seed "$CAIRN_SEED"
           - npm run sim:lifecycle -- --seeds 10000 --seed "$CAIRN_SEED"
           - npm run sim:disk -- --seeds 10000 --seed "$CAIRN_SEED"
@@ -36,6 +37,7 @@ jobs:
           - npx bun test/simulation/mutants.ts
           - npx bun test/simulation/mutants.ts --guards
           - npx bun test/simulation/mutants.ts --archive
+          - npx bun test/simulation/mutants.ts --sharing
           - npx bun test/simulation/mutants.ts --managed
           - npx bun test/simulation/mutants.ts --lifecycle
           - npx bun test/simulation/mutants.ts --disk
@@ -44,6 +46,7 @@ jobs:
           - npm run fuzz -- --seconds 1800
           - npm run kill-loop -- --rounds 200 --seed "$CAIRN_SEED"
           - npx bun test/soak/cluster-faults.ts --minutes 30 --seed "$CAIRN_SEED"
+          - npx bun test/soak/archive/shared-bucket.ts 60
     runs-on: ubuntu-24.04
     timeout-minutes: 240
     container:
@@ -63,6 +66,13 @@ jobs:
           SEED: ${{ inputs.seed }}
         run: echo "CAIRN_SEED=${SEED:-$((RANDOM * 32768 + RANDOM))}" | tee -a "$GITHUB_ENV" "$GITHUB_STEP_SUMMARY"
       - run: node build/setup.mjs && npm run fetch-reference && npm run build
+      - uses: mamba-org/setup-micromamba@v2
+        if: contains(matrix.command, 'shared-bucket')
+      - name: Install MinIO
+        if: contains(matrix.command, 'shared-bucket')
+        run: |
+          micromamba create -y -q -p "$RUNNER_TEMP/minio" -c conda-forge minio-server
+          echo "$RUNNER_TEMP/minio/bin" >>"$GITHUB_PATH"
       - run: ${{ matrix.command }}
       - uses: actions/upload-artifact@v4
         if: failure()
