@@ -1062,3 +1062,12 @@ test("a single member that unknown peers list is a fault, and its force flag is 
   ]);
   expect(inconclusiveChecks(facts, [])).toEqual([]);
 });
+
+test.each([
+  ["peer", []],
+  ["client", ["certificates"]],
+])("with --peer-auto-tls, an expired %s certificate fails the checks %j", (side, expected) => {
+  const expiries = [{ side, of: "certificate", time: 1 }];
+  const findings = diagnose(cluster(report({ hasPeerAutoTls: true, expiries })));
+  expect(findings.map(({ check }) => check)).toEqual(expected);
+});

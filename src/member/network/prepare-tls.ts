@@ -169,9 +169,7 @@ function readCertificates(
 
 /** Returns the expiry times of the certificates and related files of both sides. */
 export function expiriesOf(certificates: MemberCertificates): Expiry[] {
-  // With --peer-auto-tls, no peer verifies the certificate, so its expiry has no effect.
-  const sides: Side[] = certificates.peer?.files.skipVerify ? ["client"] : ["client", "peer"];
-  return sides.flatMap((side) =>
+  return (["client", "peer"] as const).flatMap((side) =>
     [...(certificates[side]?.material.expiries ?? [])].map(([of, timeMs]) => ({
       side,
       of,

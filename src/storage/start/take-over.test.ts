@@ -287,6 +287,12 @@ test("a snapshot that a leader had sent to the etcd becomes the database", async
   expect(started.configuration).toEqual(configuration);
 });
 
+quickTest("a log without a snapshot is not from etcd's restore", async () => {
+  const { disk, options } = etcdWorld();
+  await takeOverEtcd(options());
+  expect(wasRestored(disk, WAL)).toBe(false);
+});
+
 quickTest.each([1, 2])("only a snapshot of term 1 is from etcd's restore: %d", async (term) => {
   const writer = new LogFileWriter();
   const configuration = { voters: [MEMBER], learners: [] };

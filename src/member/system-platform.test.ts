@@ -1,0 +1,62 @@
+import { afterAll, beforeAll, expect, spyOn, test } from "bun:test";
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { silentLogger } from "../io/index.ts";
+import { recordRestoredRevision } from "../storage/start/restored-revision.ts";
+import * as manualPeers from "./recovery/manual-peers.ts";
+import { makeConfig, noGivenFlags } from "./settings/index.ts";
+import { startMember } from "./system-platform.ts";
+
+let directory;
+let running;
+
+beforeAll(async () => {
+  directory = mkdtempSync(join(tmpdir(), "cairn-platform-"));
+  const given = noGivenFlags();
+  given.values.set("data-dir", directory);
+  given.values.set("peer-auto-tls", "true");
+  given.values.set("listen-peer-urls", "https://127.0.0.1:0");
+  given.values.set("listen-client-urls", "http://127.0.0.1:0");
+  given.values.set("advertise-client-urls", "http://127.0.0.1:0");
+  running = await startMember(makeConfig(given).config, {
+    log: { ...silentLogger, named: () => silentLogger, recentErrors: () => [] },
+    commandLine: [],
+    traceAttributes: "",
+    opened() {},
+    fail: expect.unreachable,
+  });
+});
+
+afterAll(async () => {
+  await running?.stop();
+  rmSync(directory, { recursive: true });
+});
+
+const get = (path) => fetch(`http://127.0.0.1:${running.listeners.client[0].address.port}${path}`);
+
+test("the certificate of --peer-auto-tls has an expiry, which doctor is told to ignore", async () => {
+  const metrics = await (await get("/metrics")).text();
+  expect(metrics).toContain('cairn_tls_expiration_timestamp_seconds{side="peer"');
+  const { reports } = await (await get("/debug/vars?reports=own")).json();
+  expect(Object.values(reports)).toMatchObject([{ hasPeerAutoTls: true }]);
+});
+
+test("a restored member asks an unknown peer for a quorum of its own cluster", () => {
+  const { member } = running;
+  using probe = spyOn(manualPeers, "probeQuorum").mockResolvedValue(false);
+  recordRestoredRevision(member.options.disk, member.options.walDirectory, 0);
+  member.onUnknownPeer({ id: 5n, peerUrls: ["http://m1.test:2380"] }, 0);
+  expect(probe.mock.calls[0][2]?.clusterId).toBe(member.clusterId);
+});
+
+test("a joining member, which lacks the access rules, treats nobody as root", async () => {
+  const { edge, state, memberId } = running.member;
+  const isRoot = async () => (await (await get("/status")).json()).isRoot;
+  const waiting = { ...edge.condition(), isReady: false };
+  using _condition = spyOn(edge, "condition").mockReturnValue(waiting);
+  expect(await isRoot()).toBe(true);
+  const joining = { ...state.membership.member(memberId), clientUrls: [] };
+  using _member = spyOn(state.membership, "member").mockReturnValue(joining);
+  expect(await isRoot()).toBe(false);
+});
