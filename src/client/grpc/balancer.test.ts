@@ -1,9 +1,11 @@
 import { afterEach, expect, test } from "bun:test";
+import { until } from "../../../test/support/until.ts";
 import { errNoLeader, errTimeout, GrpcCode } from "../../api/index.ts";
 import { utf8 } from "../../base/bytes.ts";
 import { SimClock } from "../../io/testing/sim-clock.ts";
 import { Client } from "../index.ts";
 import { FakeMember } from "../testing/fake-member.ts";
+import { dial } from "./dial.ts";
 
 const cleanups = [];
 afterEach(() => {
@@ -58,3 +60,40 @@ test.each([errTimeout, errNoLeader])(
     expect(await reached()).toEqual(expected);
   },
 );
+
+test("TLS settings that look unreadable but work do not turn an outage into a lasting error", async () => {
+  const member = await FakeMember.start((_name, _request, call) => call.answer({}));
+  const clock = new SimClock();
+  clock.soon = (fire) => void setImmediate(fire);
+  let isDown = true;
+  let isConnected = false;
+  const client = new Client({
+    clock,
+    endpoints: [`https://${member.endpoint.replace("http://", "")}`],
+    tls: {},
+    dialTimeoutMs: 0,
+    findTlsMistake: () => "unreadable",
+    onConnectionChange: (_endpoint, failure) => (isConnected = failure === null),
+    dial(endpoint, tls, listener) {
+      if (!isDown) return dial({ ...endpoint, tls: false }, tls, listener);
+      throw new Error("connection refused");
+    },
+  });
+  cleanups.push(
+    () => client.close(),
+    () => member.stop(),
+  );
+  const read = (signal) => client.kv.range({ key: utf8("k") }, { signal }).catch((error) => error);
+  expect((await read()).code).toBe(GrpcCode.InvalidArgument);
+  isDown = false;
+  clock.advance(10_000);
+  await until(async () => !((await read()) instanceof Error));
+
+  isDown = true;
+  member.stop();
+  await until(() => !isConnected);
+  const end = new AbortController();
+  const waiting = read(end.signal);
+  end.abort();
+  expect((await waiting).code).toBe(GrpcCode.Canceled);
+});
