@@ -20,9 +20,10 @@ import {
   type WatchResponse,
 } from "../../api/index.ts";
 import { concatBytes, rangeOfPrefix, utf8 } from "../../base/bytes.ts";
-import { CompactedHistoryError } from "../calls/caller.ts";
+import { CompactedHistoryError, isTokenError } from "../calls/caller.ts";
 import { MessageQueue } from "../calls/message-queue.ts";
 import type { CallOptions } from "../calls/options.ts";
+import { withoutCode } from "../calls/retry.ts";
 import type { EtcdClient } from "../etcd-client.ts";
 
 export interface Place {
@@ -190,7 +191,13 @@ export async function* watchOnce(
   for await (const response of queue) {
     const { canceled, cancel_reason, compact_revision } = response;
     if (compact_revision > 0) throw new CompactedHistoryError(compact_revision);
-    if (canceled) throw new EtcdError(GrpcCode.Unknown, cancel_reason);
+    if (canceled) {
+      const error = new EtcdError(GrpcCode.Unknown, cancel_reason);
+      // The rejection tells where the watch would have started, so that a retry gets the changes during its login.
+      const isStart = response.created && !create.start_revision && response.header?.revision;
+      if (isStart && isTokenError(withoutCode(error))) yield { ...response, canceled: false };
+      throw error;
+    }
     yield response;
   }
 }

@@ -166,6 +166,21 @@ test.each(["gRPC", "fetch"])("the audit log names the user over %s", async (tran
   }
 });
 
+test("a first watch delivers the changes that are made during its login", async () => {
+  const fetch = async (url, init) => {
+    if (url.includes("/authenticate")) await root.put("app/early", "during the login");
+    return send(url, init, { tls: certificates.app });
+  };
+  await using kv = connect(member.url, { ...APP, fetch });
+  expect((await first(kv.watch("app/early"))).entry.value).toBe("during the login");
+});
+
+test("a snapshot replaces an expired token", async () => {
+  const login = { user: "root", password: "secret", token: "expired" };
+  await using kv = connect(member.url, { ...login, tls: certificates.root });
+  expect((await first(kv.etcd.snapshot())).blob.length).toBeGreaterThan(0);
+});
+
 test.each(["gRPC", "fetch"])("a client keeps its user across `auth enable` (%s)", async (way) => {
   await root.etcd.authDisable();
   const isDenied = await isServed(way, { ...APP, tls: certificates.root }, async (kv) => {
