@@ -58,14 +58,14 @@ test("skipping ahead in the log stops before another instance's takeover", async
 });
 
 /** Returns an idle owner, and a function that puts back a copy of the bucket from before its takeover. */
-async function startSecondOwner() {
+async function startSecondOwner(isSynced = true) {
   const { fixture, owner: first, timeline } = await startOwner();
   const { log, store } = fixture;
   const copy = new Map(store.objects);
   fixture.write(first);
   await Promise.all([first.archiver.stop(1000), log.advance(1000)]);
-  const instance = { id: "second", host: "member", isSynced: true };
-  const owner = new ArchivingMember(log, first.epoch, { instance, needsArchive: true });
+  const instance = { id: "second", host: "member", isSynced };
+  const owner = new ArchivingMember(log, first.epoch, { instance, needsArchive: isSynced });
   Object.assign(owner, { isLeading: true, isAloneInCluster: true });
   for (let object = 0; object < 2; object++) {
     fixture.write(owner);
@@ -110,6 +110,13 @@ test.each(Object.keys(NEXT_STEPS))("a %s repairs an older copy without an owner"
   expect((await fixture.restore({ kind: "newest" })).index).toBe(owner.appliedIndex);
 });
 
+test("a backup leaves an older copy to its new owner", async () => {
+  const run = await startSecondOwner(false);
+  run.putBack();
+  await run.fixture.takeOver(run.timeline);
+  await expectStepDown(run, "write");
+});
+
 test("a repair does not rely on the lease", async () => {
   const run = await startSecondOwner();
   run.owner.archiver.isOwner();
@@ -117,6 +124,24 @@ test("a repair does not rely on the lease", async () => {
   run.putBack();
   await run.fixture.takeOver(run.timeline, true);
   await expectStepDown(run, "stop");
+});
+
+test("a machine that was reverted to the upload of a base does not complete it", async () => {
+  const { fixture, owner, putBack } = await startSecondOwner();
+  const { log, store } = fixture;
+  const bases = () => [...store.objects.keys()].filter((name) => name.includes("/base/"));
+  const resumed = Promise.withResolvers();
+  const openDatabase = owner.openDatabase.bind(owner);
+  owner.openDatabase = () => resumed.promise.then(openDatabase);
+  putBack();
+  const before = bases();
+  owner.archiver.isOwner();
+  await log.advance(8000);
+  const end = owner.archiver.position();
+  await appendObject(log.files, end, { ...end, entries: [], marks: [] });
+  resumed.resolve();
+  await log.advance(100);
+  expect([owner.takenOver?.name, bases()]).toEqual(["TakenOver", before]);
 });
 
 test("another object with the last number is noticed although its writer's clock is slow", async () => {
@@ -163,6 +188,19 @@ test("a write takes two round trips after a lapse, and one within the lease", as
     await fixture.log.advance(roundTrips * 100 + 1);
     expect(owner.archiver.applyLimit()).toBe(++owner.appliedIndex);
   }
+});
+
+test("a write that arrives during the check after a lapse joins the first upload", async () => {
+  const { fixture, owner } = await startSecondOwner();
+  fixture.store.faults = { delay: () => pause(fixture.clock, 100) };
+  owner.committed = () => fixture.log.entries.length;
+  owner.read = async (after) => fixture.log.entries.slice(after);
+  for (const waitMs of [10, 191]) {
+    fixture.write();
+    expect(owner.archiver.applyLimit()).toBe(owner.appliedIndex);
+    await fixture.log.advance(waitMs);
+  }
+  expect(owner.archiver.applyLimit()).toBe(owner.appliedIndex + 2);
 });
 
 test.each([

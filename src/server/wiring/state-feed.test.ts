@@ -13,6 +13,19 @@ test("the log is kept for its reader", () => {
   expect(neededAfter(member.parts.logReaders)).toBe(7);
 });
 
+test("the size of the database is that of a base which is written now", async () => {
+  const world = new MemberWorld();
+  world.start();
+  const feed = world.member.openFeed();
+  world.put("key", "v".repeat(100_000));
+  const opening = feed.openDatabase();
+  world.run();
+  const image = await opening;
+  expect(feed.databaseBytes()).toBe(image.totalBytes);
+  image.close();
+  world.stop();
+});
+
 test("a reader that is far behind reads files, and memory is free again", () => {
   const world = new MemberWorld();
   world.start();

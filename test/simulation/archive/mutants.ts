@@ -458,6 +458,7 @@ const MUTANTS: readonly [name: string, finder: Mode | NamedTest, ...edits: Edit[
     "an upload after a lapse precedes its check",
     "synced",
     edit("archive/writer/timeline-writer.ts", "await this.#deps.beforeWrite();", ""),
+    edit("archive/writer/log-steps.ts", "await ownership.confirmIfLapsed();", ";"),
   ],
 ];
 
