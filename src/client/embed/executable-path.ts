@@ -90,10 +90,8 @@ export function startFailureText(
   isMusl: () => boolean = runsOnMusl,
 ): string {
   if (error.code === "EACCES") {
-    return (
-      `${error.message}. Run "chmod 755" on that file before you package it, use a ZIP tool that keeps ` +
-      'permissions, and do not mount its file system with "noexec"'
-    );
+    const remedy = 'Run "chmod 755" on that file before you package it';
+    return `${error.message}. ${remedy}, use a ZIP tool that keeps permissions, and avoid a "noexec" mount`;
   }
   if (error.code !== "ENOENT") return error.message;
   if (!existsSync(path)) return `${path} is missing. ${TRACING_ADVICE}`;
