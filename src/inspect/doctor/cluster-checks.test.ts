@@ -696,7 +696,20 @@ const TROUBLES: [string, Partial<ClusterFacts>, [check: string, what: RegExp, re
           member(i + 1, { report: { ...REPORT, divergedIds } }),
         ),
       },
-      [["divergence", /one history on m1, m2 and another on m3\. /, /Choose the side to keep/]],
+      [["divergence", /one history on m1, m2 and another on m3\. /, /^Choose the side to keep/]],
+    ],
+    [
+      "a member that has diverged has exited",
+      {
+        members: [
+          ...[1, 2].map((id) => member(id, { report: { ...REPORT, divergedIds: [3n] } })),
+          member(3, { problem: "refused", report: null }),
+        ],
+      },
+      [
+        ["divergence", /m3 is down, unreachable, or not/, /^First read the log of m3\. /],
+        ["quorum", /2 of 3 /, /Bring the missing/],
+      ],
     ],
     [
       "there are three histories",

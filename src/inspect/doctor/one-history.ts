@@ -16,7 +16,9 @@ export const oneHistory: ClusterCheck = {
     if (sides.length === 0) return [];
     const names = sides.map((side) => namesOf(side)).join(" and another on ");
     const what = `The members have diverged: there is one history on ${names}. ${sides.map(contentOf).join(" ")}`;
-    return [{ severity: "fault", what, remedy: REMEDY }];
+    const silent = sides.filter((side) => side.every(({ report }) => report === null)).flat();
+    const first = `First read the log of ${namesOf(silent)}. If it reports lost data, follow only the steps there. `;
+    return [{ severity: "fault", what, remedy: silent.length > 0 ? first + REMEDY : REMEDY }];
   },
 };
 
@@ -64,10 +66,7 @@ function contentOf(side: readonly MemberFacts[]): string {
   const [latest] = side
     .flatMap(({ report }) => report ?? [])
     .sort((a, b) => (b.revision ?? 0) - (a.revision ?? 0));
-  if (latest === undefined) {
-    const ifExited = "If its log says that it has lost its data, follow the steps there instead.";
-    return `${subject} did not respond; add its client URL to --endpoints. ${ifExited}`;
-  }
+  if (latest === undefined) return `${subject} is down, unreachable, or not in --endpoints.`;
   if (latest.keys === undefined) return `${subject} did not report its keys.`;
   const hasLeader = side.some(({ id }) => id === latest.leader);
   const keys = latest.keys === 1 ? "1 key" : `${latest.keys} keys`;
