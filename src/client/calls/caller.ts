@@ -27,6 +27,7 @@ export interface Observed {
   outageEndMs: number;
   /** Generation of the embedded store that `revision` belongs to. See `EmbeddedLink`. */
   generation: number;
+  isBeforeLogIn?: () => boolean;
   /** See `EmbeddedLink`. */
   takeoverEndMs?: (() => number) | undefined;
   noteMessage?: ((bytes: number) => number | undefined) | undefined;

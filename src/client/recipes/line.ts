@@ -7,6 +7,7 @@ import {
   CompareCompareTarget,
   EtcdError,
   EventEventType,
+  errInvalidAuthToken,
   GrpcCode,
   type RangeRequestInit,
   RangeRequestSortOrder,
@@ -179,6 +180,7 @@ export async function* watchOnce(
   client: EtcdClient,
   create: WatchCreateRequestInit,
   options?: CallOptions,
+  mayNeedLogIn = false,
 ): AsyncGenerator<WatchResponse, void, void> {
   const queue = new MessageQueue<WatchResponse>(0);
   const listener = {
@@ -192,7 +194,9 @@ export async function* watchOnce(
     const { canceled, cancel_reason, compact_revision } = response;
     if (compact_revision > 0) throw new CompactedHistoryError(compact_revision);
     if (canceled) {
-      const error = new EtcdError(GrpcCode.Unknown, cancel_reason);
+      // etcd 3.4.16 reports an invalid token as a missing permission, even while authentication is off.
+      const isDenied = mayNeedLogIn && cancel_reason.endsWith("permission denied");
+      const error = isDenied ? errInvalidAuthToken : new EtcdError(GrpcCode.Unknown, cancel_reason);
       // The rejection tells where the watch would have started, so that a retry gets the changes during its login.
       const isStart = response.created && !create.start_revision && response.header?.revision;
       if (isStart && isTokenError(withoutCode(error))) yield { ...response, canceled: false };
