@@ -30,6 +30,14 @@ export const authDivergences: readonly Divergence[] = [
     expect: (step) => (isStrangerWithLease(step) ? DENIED : undefined),
   },
   {
+    id: "certificates-on-the-gateway",
+    section: "users",
+    topic: "Client certificates with a common name on the JSON gateway",
+    etcd: "Are rejected",
+    cairn:
+      "Are accepted with a token, and otherwise [identify the user](../guides/security.md#authenticate-with-certificates)",
+  },
+  {
     id: "certificates-without-a-name",
     section: "users",
     topic: "Client certificates without a common name, with `--client-cert-auth`",

@@ -310,6 +310,8 @@ long.needs("POSIX").describe("the option shared", () => {
     await put(await site.start(), "a", "x".repeat(17_000));
     await site.ctl("defrag");
     expect(await site.run("archive", "verify", site.location)).toContain("whole");
+    const { stdout } = await site.attempt("ctl", `--endpoints=${site.location}`, "doctor");
+    expect(stdout).not.toContain("--unsafe-no-fsync");
     const { objects } = site.bucket;
     const names = site.bucket.names("/0-");
     expect(names).toHaveLength(2);
