@@ -94,6 +94,8 @@ export async function checkRewind(stage: Stage, profile: Profile, rewind: Rewind
     if (successor === "stops") await owner.stop();
     if (event === "reverted machine") await removeTakeovers(bucket);
     bucket.onCreate = (name, _, sender) => {
+      // After a clean stop of the successor, the process may discard its state and take over as a new instance.
+      if (successor === "stops" && old.latest !== old) return;
       if (sender === old.process && /^timelines\/|\/(?:log|base)\//.test(name))
         stage.report("two-writers", `${old.name} wrote ${name} into the store of ${owner.name}`);
     };
