@@ -25,13 +25,17 @@ async function expectServing(cluster) {
 }
 
 long.test.concurrent(
-  "a member bootstraps behind a closed port, and leads with lease reads",
+  "a member bootstraps although nobody can dial it, and leads with lease reads",
   async () => {
     const flags = ["--linearizable-read-mode=leader-lease"];
     await using cluster = new ClusterProcesses({ ...OPTIONS, proxied: true, flags });
     const [closed] = [await cluster.make(), await cluster.make(), await cluster.make()];
     cluster.stopProxy(closed);
-    for (const member of cluster.members) member.spawn(cluster.flagsOf("new"));
+    // Only a member that listens at its registered address may call back, so the dials fail because of the scheme.
+    const url = closed.advertisedPeerUrl.replace("http:", "https:");
+    const own = [`--listen-peer-urls=${url}`, "--peer-auto-tls"];
+    for (const member of cluster.members)
+      member.spawn([...cluster.flagsOf("new"), ...(member === closed ? own : [])]);
     await expectServing(cluster);
     await cluster.wait("its leadership", async () => {
       const [leader, status] = [await cluster.waitForLeader(), await closed.status()];

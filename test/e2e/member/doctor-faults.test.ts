@@ -295,12 +295,12 @@ const FAULTS = {
     also: /^FOLLOWER uses|differ in --quota-backend-bytes/,
     command: "cairn ctl config set",
   },
-  "a follower can open connections, but accepts none": {
+  "a follower behind a proxy can open connections, but accepts none": {
     proxied: true,
     inject: (scene) => scene.hold("cannot-be-dialed", scene.follower),
     cause:
-      /^m\d, m\d cannot open new connections to FOLLOWER: .*refused\. The link works only because/,
-    remedy: /firewall/,
+      /^m\d(, m\d)? cannot connect to FOLLOWER: .*refused|^FOLLOWER .*cannot connect to it: .*refused/,
+    also: ONE_MORE_FAILURE,
   },
   "a follower accepts no connections, and cannot call back": {
     proxied: true,

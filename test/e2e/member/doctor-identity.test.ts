@@ -28,7 +28,7 @@ test("doctor tells two stores with one member ID from two endpoints of one membe
   const [one, other] = await Promise.all([startWithSameId(), startWithSameId()]);
   expect(await clusterFindings(one, new URL(one).host)).toEqual([]);
   expect(await clusterFindings(one, other)).toMatchObject([
-    { severity: "fault", what: expect.stringContaining(`at ${one} and ${other}`) },
+    { severity: "fault", what: expect.stringContaining(`at ${[one, other].sort().join(" and ")}`) },
   ]);
 });
 
