@@ -45,6 +45,17 @@ test("calls fail if the key belongs to another certificate", async () => {
   expect((await kv.get("a").catch((error) => error)).message).toContain("does not match");
 });
 
+test.each([
+  ["key", ""],
+  ["cert", undefined],
+])("connect warns if only tls.%s is missing", async (option, value) => {
+  using warn = spyOn(console, "warn").mockImplementation(() => {});
+  await connect(url, { tls }).close();
+  expect(warn).not.toHaveBeenCalled();
+  await connect(url, { tls: { ...tls, [option]: value } }).close();
+  expect(warn.mock.calls.join()).toContain(`tls.${option} is empty`);
+});
+
 test("settings that work are not blamed for an outage", () => {
   const combined = `# app\n${own.key}\n${own.cert}\n`.replaceAll("\n", "\r\n");
   const usable = [
