@@ -4,7 +4,9 @@ import { method } from "../../conformance/differential/grpc-client.ts";
 import { cairnCommand } from "../../support/cairn-command.ts";
 import { CertificateDirectory, makeAuthority } from "../../support/certificates.ts";
 import { ClusterProcesses } from "../../support/cluster/cluster-processes.ts";
+import { CTL_TIMEOUTS, WAIT_MS } from "../../support/limits.ts";
 import { long } from "../../support/marks.ts";
+import { runProgram } from "../../support/run-program.ts";
 
 const OPTIONS = { command: cairnCommand("server"), size: 3, electionMs: 2000 };
 
@@ -45,6 +47,11 @@ long.test.concurrent(
       return leader === closed;
     });
     await expectServing(cluster);
+    const cmd = [...cairnCommand("ctl"), "doctor", "-w=json", `--endpoints=${closed.endpoint}`];
+    await cluster.wait("doctor's report of the link", async () => {
+      const { stdout } = await runProgram({ cmd: [...cmd, ...CTL_TIMEOUTS], limitMs: WAIT_MS });
+      return stdout.includes(`The link works only because ${closed.name} can connect`);
+    });
   },
 );
 
