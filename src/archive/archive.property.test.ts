@@ -5,7 +5,7 @@ import { FaultDisk } from "../io/testing/fault-disk.ts";
 import { FaultStore } from "../io/testing/fault-store.ts";
 import { SeededRandom } from "../io/testing/seeded-random.ts";
 import { SimClock } from "../io/testing/sim-clock.ts";
-import { testSeed } from "../io/testing/test-seed.ts";
+import { runs, testSeed } from "../io/testing/test-seed.ts";
 import { RandomEntries } from "../server/testing/random-entries.ts";
 import { MachineFixture } from "../state/machine/testing/machine-fixture.ts";
 import { MissingMoment } from "./format/archive-problem.ts";
@@ -18,7 +18,7 @@ import { ArchivedLog, ArchivingMember } from "./testing/archived-log.ts";
 import { TIME_PRECISION_MS } from "./timeline/clock-steps.ts";
 import type { Moment } from "./timeline/find-moment.ts";
 
-const SEEDS = Number(process.env.CAIRN_ARCHIVE_SEEDS ?? 2);
+const SEEDS = Number(process.env.CAIRN_ARCHIVE_SEEDS ?? runs(2));
 const ROUNDS = 100;
 
 class Cluster {

@@ -9,7 +9,7 @@ import { runSeed } from "./sim-run.ts";
 import { SimWorld } from "./sim-world.ts";
 import { SLOW_FOCUSES } from "./slow/slowness.ts";
 
-const COUNT = Number(process.env.CAIRN_SIM_SEEDS ?? runs(20));
+const COUNT = Number(process.env.CAIRN_SIM_SEEDS ?? (hasLongTests ? runs(20) : 1));
 const FOCUSED_RUNS = 10;
 const USER_RUNS = hasLongTests ? 12 : 1;
 const JUDGED_KEYS_MIN = runs(100);
@@ -55,7 +55,7 @@ test("a run ends whose time stands still, and one whose events make ever more ev
   expect(() => endless.runUntil(1e9)).toThrow("more than 1000 events");
 });
 
-test("what a run takes beyond its limits is a violation", () => {
+long.test("what a run takes beyond its limits is a violation", () => {
   for (const limits of [{ events: 1000 }, { eventsPerMs: 3 }, { memoryBytes: 1 }]) {
     const { violations, events } = runSeed({ seed: 1, limits });
     expect(violations.map(({ rule }) => rule)).toEqual(["runaway"]);

@@ -1,6 +1,7 @@
 // Good runs pass every check; a damaged run or a damaged log fails the one that is made for it.
 import { expect, test } from "bun:test";
 import { runs } from "../../../src/io/testing/test-seed.ts";
+import { long } from "../../support/marks.ts";
 import { compactionModel, compactions, leaseModel, perLease } from "./apart.ts";
 import { checkStore } from "./check-store.ts";
 import { checkDurableAcks } from "./durable-acks.ts";
@@ -43,7 +44,7 @@ const lost: KvEntry = {
   outcome: { kind: "unknown" },
 };
 
-test("checkStore accepts good runs, small and long", () => {
+long.test("checkStore accepts good runs, small and long", () => {
   for (let seed = 1; seed <= runs(30); seed++) {
     const { entries, history } = sampleRun({ seed, lost: 0.1 });
     expect(checkStore(entries, history)).toEqual([]);

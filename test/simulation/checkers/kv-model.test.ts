@@ -3,6 +3,7 @@
 import { expect, test } from "bun:test";
 import fc from "fast-check";
 import { runs as countOf } from "../../../src/io/testing/test-seed.ts";
+import { long } from "../../support/marks.ts";
 import { type KvEntry, type KvModelOptions, KvState, kvModel } from "./kv-model.ts";
 import type { KvResponse } from "./kv-operations.ts";
 import { checkLinearizable, type Verdict } from "./linearizable.ts";
@@ -58,7 +59,7 @@ test("kvModel accepts good runs, in a few steps per operation", () => {
   }
 });
 
-test("kvModel checks ten thousand operations of many clients with the log", () => {
+long.test("kvModel checks ten thousand operations of many clients with the log", () => {
   const run = sampleRun({ operations: 10_000, keys: 40, reach: 30, lost: 0.02 });
   const entries = resolveUnknown(run.entries, run.history);
   const verdict = search(entries, { history: run.history, keysOnly: true });
@@ -202,7 +203,7 @@ test("kvModel starts a window at a later state", () => {
   expect(search(half, { history, initial, keysOnly: true }).kind).toBe("ok");
 });
 
-test("perKey accepts good runs, and rejects what single keys show", () => {
+long.test("perKey accepts good runs, and rejects what single keys show", () => {
   for (let seed = 1; seed <= countOf(20); seed++) {
     const { entries } = sampleRun({ seed });
     expect(checkLinearizable(perKey(entries), keyModel).kind).toBe("ok");

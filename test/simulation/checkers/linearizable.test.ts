@@ -79,28 +79,31 @@ function* intervals(count: number): Generator<readonly (readonly [number, number
 /** 4 takes a few seconds, 5 several minutes. */
 const operationsMax = Number(process.env.CAIRN_HISTORY_OPERATIONS ?? 3);
 
-test(`checkLinearizable agrees with brute force on all histories of up to ${operationsMax} operations`, () => {
-  let checked = 0;
-  const disagreements: string[] = [];
-  let expected = 0;
-  let ordersCount = 1;
-  for (let count = 1; count <= operationsMax; count++) {
-    ordersCount *= 2 * count - 1;
-    expected += ordersCount * kinds.length ** count;
-    for (const spans of intervals(count)) {
-      for (let code = 0; code < kinds.length ** count; code++) {
-        const history = spans.map(([call, back], place) => {
-          const [input, answer] = kinds[Math.floor(code / kinds.length ** place) % kinds.length]!;
-          return entry(input, answer, call, back);
-        });
-        checked++;
-        if (!agrees(history, registerModel)) disagreements.push(JSON.stringify(history));
+long.test(
+  `checkLinearizable agrees with brute force on all histories of up to ${operationsMax} operations`,
+  () => {
+    let checked = 0;
+    const disagreements: string[] = [];
+    let expected = 0;
+    let ordersCount = 1;
+    for (let count = 1; count <= operationsMax; count++) {
+      ordersCount *= 2 * count - 1;
+      expected += ordersCount * kinds.length ** count;
+      for (const spans of intervals(count)) {
+        for (let code = 0; code < kinds.length ** count; code++) {
+          const history = spans.map(([call, back], place) => {
+            const [input, answer] = kinds[Math.floor(code / kinds.length ** place) % kinds.length]!;
+            return entry(input, answer, call, back);
+          });
+          checked++;
+          if (!agrees(history, registerModel)) disagreements.push(JSON.stringify(history));
+        }
       }
     }
-  }
-  expect(disagreements.slice(0, 3)).toEqual([]);
-  expect(checked).toBe(expected);
-});
+    expect(disagreements.slice(0, 3)).toEqual([]);
+    expect(checked).toBe(expected);
+  },
+);
 
 type Kind = readonly [RegisterInput, Answer];
 
@@ -135,17 +138,20 @@ test("checkLinearizable agrees with brute force on random histories of 4 and 5 o
   expect(Math.min(counts.ok, counts.illegal)).toBeGreaterThan(runs(2000));
 });
 
-test("checkLinearizable agrees with brute force where most writes are of unknown outcome", () => {
-  const { counts, check } = agreementOn(registerModel);
-  const lost = histories([
-    ...kinds.filter(([input, answer]) => answer === "unknown" || input.kind === "read"),
-    [{ kind: "write", key, value: "a" }, "unknown"],
-    [{ kind: "cas", key, from: "b", to: "a" }, "unknown"],
-    [{ kind: "write", key, value: "a" }, "a"],
-  ]);
-  fc.assert(fc.property(lost, check), { numRuns: runs(20_000) });
-  expect(Math.min(counts.ok, counts.illegal)).toBeGreaterThan(runs(2000));
-});
+long.test(
+  "checkLinearizable agrees with brute force where most writes are of unknown outcome",
+  () => {
+    const { counts, check } = agreementOn(registerModel);
+    const lost = histories([
+      ...kinds.filter(([input, answer]) => answer === "unknown" || input.kind === "read"),
+      [{ kind: "write", key, value: "a" }, "unknown"],
+      [{ kind: "cas", key, from: "b", to: "a" }, "unknown"],
+      [{ kind: "write", key, value: "a" }, "a"],
+    ]);
+    fc.assert(fc.property(lost, check), { numRuns: runs(20_000) });
+    expect(Math.min(counts.ok, counts.illegal)).toBeGreaterThan(runs(2000));
+  },
+);
 
 /** A counter: each increment answers the new count, so the answers count progress. */
 const counterModel: Model<number, "add" | "get", number> = {
@@ -190,7 +196,7 @@ long.test("checkLinearizable compares configurations exactly where all hashes co
   }
 });
 
-test("checkLinearizable prunes by progress without changing a verdict", () => {
+long.test("checkLinearizable prunes by progress without changing a verdict", () => {
   const { counts, check } = agreementOn(counterModel);
   fc.assert(fc.property(counterEntries, check), { numRuns: runs(10_000) });
   expect(Math.min(counts.ok, counts.illegal)).toBeGreaterThan(500);
@@ -259,20 +265,23 @@ function goodHistory(seed: number, operations: number, keys = 3): Entry[] {
   return history;
 }
 
-test("checkLinearizable accepts long histories and rejects them with one stale or invented read", () => {
-  for (let seed = 1; seed <= 20; seed++) {
-    const history = goodHistory(seed, 1500);
-    expect(checkLinearizable(history, registerModel).kind).toBe("ok");
-    const reads = [...history.keys()].filter((at) => history[at]!.input.kind === "read");
-    const place = reads[Math.floor(reads.length / 2)]!;
-    const victim = history[place]!;
-    for (const value of ["never written", null]) {
-      const outcome = { ...victim.outcome, output: { value } } as Entry["outcome"];
-      const broken = history.with(place, { ...victim, outcome });
-      expect(checkLinearizable(broken, registerModel).kind).toBe("illegal");
+long.test(
+  "checkLinearizable accepts long histories and rejects them with one stale or invented read",
+  () => {
+    for (let seed = 1; seed <= 20; seed++) {
+      const history = goodHistory(seed, 1500);
+      expect(checkLinearizable(history, registerModel).kind).toBe("ok");
+      const reads = [...history.keys()].filter((at) => history[at]!.input.kind === "read");
+      const place = reads[Math.floor(reads.length / 2)]!;
+      const victim = history[place]!;
+      for (const value of ["never written", null]) {
+        const outcome = { ...victim.outcome, output: { value } } as Entry["outcome"];
+        const broken = history.with(place, { ...victim, outcome });
+        expect(checkLinearizable(broken, registerModel).kind).toBe("illegal");
+      }
     }
-  }
-});
+  },
+);
 
 test("checkLinearizable stops at its bound with a timeout, which names how far it came", () => {
   const verdict = checkLinearizable(goodHistory(1, 200), registerModel, { stepsMax: 40 });

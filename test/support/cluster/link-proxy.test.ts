@@ -1,5 +1,6 @@
 import { afterEach, expect, test } from "bun:test";
 import { createServer, connect as dial, type Server, type Socket } from "node:net";
+import { long } from "../marks.ts";
 import { until } from "../until.ts";
 import { LinkProxy } from "./link-proxy.ts";
 import { Links } from "./links.ts";
@@ -106,7 +107,7 @@ test("a caller whose dials are reset loses its connection before the other end d
   await until(() => state.closedB);
 });
 
-test("what a slow link has queued arrives when it heals", async () => {
+long.test("what a slow link has queued arrives when it heals", async () => {
   const links = new Links();
   links.set("a", "b", { bytesPerSecond: 3000 });
   const { caller, got } = await pair(links);
@@ -116,7 +117,7 @@ test("what a slow link has queued arrives when it heals", async () => {
   await until(() => got.b.length === 900_000);
 });
 
-test("a slow link delivers the start of a large write long before its end", async () => {
+long.test("a slow link delivers the start of a large write long before its end", async () => {
   const links = new Links();
   links.set("a", "b", { bytesPerSecond: 3000 });
   const { caller, got } = await pair(links);
