@@ -2,8 +2,10 @@ import { afterAll, beforeAll, expect, spyOn, test } from "bun:test";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { BUCKET_RECOVERED, RETRYING_REQUEST } from "../base/embedding.ts";
 import { silentLogger } from "../io/index.ts";
 import { recordRestoredRevision } from "../storage/start/restored-revision.ts";
+import * as archives from "./archive/open-archive.ts";
 import * as manualPeers from "./recovery/manual-peers.ts";
 import { makeConfig, noGivenFlags } from "./settings/index.ts";
 import { startMember } from "./system-platform.ts";
@@ -59,4 +61,22 @@ test("a joining member, which lacks the access rules, treats nobody as root", as
   const joining = { ...state.membership.member(memberId), clientUrls: [] };
   using _member = spyOn(state.membership, "member").mockReturnValue(joining);
   expect(await isRoot()).toBe(false);
+});
+
+test("a member of open tells its program when an outage of the bucket begins and ends", async () => {
+  using openArchive = spyOn(archives, "openArchiveAt").mockResolvedValue("no bucket");
+  const given = noGivenFlags();
+  given.values.set("in-memory", "true");
+  given.values.set("archive", "s3://bucket/store");
+  given.values.set("listen-peer-urls", "");
+  given.values.set("listen-client-urls", "http://127.0.0.1:0");
+  given.values.set("advertise-client-urls", "http://127.0.0.1:0");
+  const lines = [];
+  const log = { ...silentLogger, info: (line) => lines.push(line), named: () => log };
+  const host = { log, embedding: "opened", firstCall: async () => {}, fail: expect.unreachable };
+  await expect(startMember(makeConfig(given).config, host)).rejects.toThrow("no bucket");
+  const { onOutage } = openArchive.mock.calls[0][3];
+  onOutage(true);
+  onOutage(false);
+  expect(lines.slice(-2)).toEqual([RETRYING_REQUEST, BUCKET_RECOVERED]);
 });

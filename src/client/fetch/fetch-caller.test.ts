@@ -2,6 +2,7 @@
 import { afterEach, beforeEach, expect, jest, spyOn, test } from "bun:test";
 import { AppliedWriteError } from "../../api/index.ts";
 import { SimClock } from "../../io/testing/sim-clock.ts";
+import { NOT_LOGGED_IN } from "../calls/cluster-caller.ts";
 import { OpenCall } from "../calls/open-calls.ts";
 import { EtcdClient } from "../etcd-client.ts";
 import { connect, Kv } from "../public/index.ts";
@@ -744,6 +745,22 @@ test.each([
     expect(await settle(kv.put("k", "1"))).toMatchObject({ mayHaveHappened: true });
     expect(hostsOf("kv/put")).not.toContain("b");
     if (old !== "b") expect(hostsOf("kv/put")).toEqual(["a"]);
+  },
+);
+
+test.each([undefined, NOT_LOGGED_IN])(
+  "a write in doubt with the token %p is not retried after a login, because keys belong to a user",
+  async (token) => {
+    // Authentication is enabled between the first two attempts.
+    const failures = [html(502), etcdError(401, 16, "etcdserver: invalid auth token")];
+    const respond = (request) => {
+      if (request.route === "auth/authenticate") return Response.json({ header, token: "t" });
+      return (request.route === "kv/put" && failures.shift()) || echo(request);
+    };
+    const login = { user: "ann", password: "secret", token };
+    const { kv, settle, requests } = clientOf(["a"], respond, login);
+    expect(await settle(kv.put("k", "1"))).toMatchObject({ mayHaveHappened: true });
+    expect(putsOf(requests)).toHaveLength(2);
   },
 );
 
