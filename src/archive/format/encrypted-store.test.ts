@@ -195,3 +195,17 @@ test.each([
   store.knownDefect = () => "it ignores conditions";
   expect(conditions.defect()).toContain("it ignores conditions");
 });
+
+test("the start of a log object needs at most one download, and none after its upload", async () => {
+  const store = new FaultStore();
+  store.readStart = async (name, length) => store.objects.get(name)?.slice(0, length) ?? null;
+  const [own, other] = [0, 1].map(() => new EncryptedStore(store, keysOf(...KEYS), TEST_TOOLS));
+  const look = async () => [(await own.readStart("a/log/1", 48))?.[47], store.calls.read];
+  await own.create("a/log/1", new Uint8Array(100).fill(1));
+  await own.create("a/part/1", new Uint8Array(100));
+  expect(await look()).toEqual([1, 0]);
+  await store.remove("a/log/1");
+  expect(await look()).toEqual([undefined, 0]);
+  await other.create("a/log/1", new Uint8Array(100).fill(2));
+  for (const _ of ["first", "second"]) expect(await look()).toEqual([2, 1]);
+});

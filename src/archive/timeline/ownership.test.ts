@@ -4,6 +4,7 @@ import { encodePutRequest } from "../../api/index.ts";
 import { utf8 } from "../../base/bytes.ts";
 import { ENTRY_COMMAND } from "../../base/entry-kind.ts";
 import { pause } from "../../io/index.ts";
+import { SeededRandom } from "../../io/testing/seeded-random.ts";
 import { CommandKind } from "../../state/machine/index.ts";
 import { commandOf } from "../../state/machine/testing/machine-fixture.ts";
 import { ArchiveProblem, MissingKey } from "../format/archive-problem.ts";
@@ -177,6 +178,17 @@ test.each([new ArchiveProblem("corrupt"), new MissingKey("withdrawn")])(
   },
 );
 
+test("a check reads only the header of the last object, if the store can do that", async () => {
+  const { fixture, owner, timeline } = await startSecondOwner();
+  const { log, store } = fixture;
+  store.readStart = async (name, length) => store.objects.get(name).slice(0, length);
+  const read = spyOn(store, "read");
+  expect(owner.archiver.isOwner()).toBe(false);
+  await log.advance(1);
+  expect(owner.archiver.isOwner()).toBe(true);
+  expect(read).not.toHaveBeenCalledWith(logName(timeline, owner.archiver.position().number));
+});
+
 test("a write takes two round trips after a lapse, and one within the lease", async () => {
   const { fixture, owner } = await startSecondOwner();
   fixture.store.faults = { delay: () => pause(fixture.clock, 100) };
@@ -210,6 +222,7 @@ test.each([
   const { fixture, owner, timeline } = await startOwner();
   const { log, store } = fixture;
   const put = { key: utf8("a"), value: new Uint8Array(bytes) };
+  new SeededRandom(1).fill(put.value);
   const data = commandOf(CommandKind.put, 2, encodePutRequest, put);
   log.apply({ index: ++owner.appliedIndex, term: log.entries[0].term, kind: ENTRY_COMMAND, data });
   await log.advance(4000);

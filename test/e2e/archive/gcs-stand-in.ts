@@ -29,6 +29,8 @@ export class GcsStandIn {
     const name = decodeURIComponent(encodedName);
     const object = this.objects.get(name);
     if (object === undefined) return notFound(`No such object: ${bucket}/${name}`);
+    const last = /^bytes=0-(\d+)$/.exec(request.headers.get("range"))?.[1];
+    if (last) return new Response(object.bytes.slice(0, Number(last) + 1), { status: 206 });
     if (request.method === "GET") {
       return isDownload ? new Response(object.bytes) : Response.json(object.resource);
     }

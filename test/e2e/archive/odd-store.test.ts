@@ -65,6 +65,13 @@ test.each(["s3", "gs", "azblob"])("a bare 200 does not confirm a write to %s", a
   expect(await createWith(scheme, new Response())).toMatchObject({ code: "ForeignResponse" });
 });
 
+test.each([206, 403, 416])("the start of an object is read if a range gets %d", async (status) => {
+  respond = ({ headers }) =>
+    headers.get("range") === "bytes=0-1" ? new Response("ab", { status }) : new Response("abc");
+  const start = await openStore("s3://bucket/prefix", ENVIRONMENT).readStart("a", 2);
+  expect(start).toHaveLength(status === 206 ? 2 : 3);
+});
+
 describe("an error is classified by its code", () => {
   test.each([
     ["s3", 412, "PreconditionFailed"],

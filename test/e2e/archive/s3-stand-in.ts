@@ -55,6 +55,8 @@ export class S3StandIn {
     const object = this.objects.get(name);
     if (object === undefined) return failure(404, "NoSuchKey");
     const headers = { etag: etagOf(object) };
+    const last = /^bytes=0-(\d+)$/.exec(request.headers.get("range"))?.[1];
+    if (last) return new Response(object.body.slice(0, Number(last) + 1), { status: 206, headers });
     return request.headers.get("if-none-match") === headers.etag
       ? new Response(null, { status: 304, headers })
       : new Response(object.body, { headers });
