@@ -1,8 +1,7 @@
-export type { BucketReader, BucketWriter, Cursor, SweepJudge, SweptLeaf } from "./bucket.ts";
+export type { BucketReader, BucketWriter, Cursor, SweptLeaf } from "./bucket.ts";
 export { TreeCheck } from "./check.ts";
-export type { CommitPlan, CommitStep, PageRun } from "./commit-plan.ts";
+export type { CommitPlan } from "./commit-plan.ts";
 export { commitSteps } from "./commit-plan.ts";
-export type { CompactProgress } from "./compact.ts";
 export { TreeCompact } from "./compact.ts";
 export { LeafProbe, type ProbedFile } from "./leaf-probe.ts";
 export { findLostCommit, type LostCommit } from "./lost-commit.ts";
@@ -14,7 +13,6 @@ export type { ReadTransaction } from "./read-transaction.ts";
 export { TreeScrub } from "./scrub.ts";
 export type { SnapshotReader } from "./snapshot-reader.ts";
 export { DAMAGE_ADVICE, TreeDamage } from "./tree-damage.ts";
-export type { TreeFileOptions } from "./tree-file.ts";
 export { TreeFile } from "./tree-file.ts";
 export type { CommitStage } from "./tree-writer.ts";
 export type { WriteTransaction } from "./write-transaction.ts";

@@ -19,7 +19,6 @@ export {
 } from "./buckets.ts";
 export { bumpRevision, latestRevision } from "./bump-revision.ts";
 export { CheckpointFile } from "./checkpoint-file.ts";
-export type { DatabaseOptions } from "./database.ts";
 export { Database } from "./database.ts";
 export { type Corruption, DatabaseDamage, isCorruption } from "./database-damage.ts";
 export { DatabaseImage, findCorruption } from "./database-image.ts";

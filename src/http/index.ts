@@ -1,7 +1,7 @@
 export type { ConsoleOptions } from "./console/index.ts";
 export type { FetchHandler, RequestInfo } from "./fetch/fetch-handler.ts";
 export { sizedResponse } from "./fetch/sized-response.ts";
-export type { GrpcMethod, GrpcPeer, GrpcServerOptions } from "./grpc/index.ts";
+export type { GrpcPeer } from "./grpc/index.ts";
 export {
   bindMethods,
   CODE_COUNT,
@@ -28,10 +28,7 @@ export type { ListenerOptions } from "./listener/listener.ts";
 export { Listener } from "./listener/listener.ts";
 export { CallDurations, type GrpcCallCounts } from "./metrics/grpc.ts";
 export { ProbeCounters } from "./metrics/probes.ts";
-export {
-  createMetricsRenderer,
-  type MetricsOptions,
-} from "./metrics/renderer.ts";
+export { createMetricsRenderer } from "./metrics/renderer.ts";
 export type { TopCaller } from "./pages/debug-top.ts";
 export type { HealthCounters } from "./pages/health.ts";
 export type { MemberView } from "./rest/operation.ts";

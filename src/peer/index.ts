@@ -2,7 +2,7 @@ export { dialWith } from "./connection/dial.ts";
 export type { PeerPage, PeerPageFailure } from "./connection/fetch-peer-page.ts";
 export { fetchPeerPage } from "./connection/fetch-peer-page.ts";
 export { checkJoinSecret, JOIN_SECRETS_MAX, type JoinSecrets } from "./connection/join-secret.ts";
-export type { PeerCounters, PeerStatistics } from "./connection/peer-counters.ts";
+export type { PeerStatistics } from "./connection/peer-counters.ts";
 export type { PeerLimits } from "./connection/peer-services.ts";
 export { PEER_LIMITS } from "./connection/peer-services.ts";
 export { type Dial, DialFailure, type Dialing, type PeerSocket } from "./connection/peer-socket.ts";
@@ -20,9 +20,8 @@ export type {
   SnapshotTransfer,
 } from "./port.ts";
 export { downGraceMs } from "./transport/outage.ts";
-export { refuseUpgrade, type UpgradeRequest } from "./transport/peer-acceptor.ts";
+export { refuseUpgrade } from "./transport/peer-acceptor.ts";
 export { PROBE_BYTES_MAX } from "./transport/rate-probe.ts";
-export type { SocketPeerTransportOptions } from "./transport/socket-peer-transport.ts";
 export { SocketPeerTransport } from "./transport/socket-peer-transport.ts";
 export { PEER_PATH } from "./wire/hello.ts";
 export { parseResponseHead, requestHead } from "./wire/http-head.ts";

@@ -22,11 +22,10 @@ export {
 export { endsOf } from "./key-pair.ts";
 export { memberCertificateProblem } from "./member-certificate.ts";
 export { writeNewFile } from "./new-file.ts";
-export { type LostStanding, OpenCertificates } from "./open-certificates.ts";
+export { OpenCertificates } from "./open-certificates.ts";
 export { reissueCertificate } from "./reissue-certificate.ts";
 export { selfSignedFiles } from "./self-signed.ts";
 export type { TlsFiles } from "./tls-files.ts";
 export { TlsConfigError } from "./tls-files.ts";
-export type { TlsContextOptions, TlsMaterial } from "./tls-options.ts";
 export { readTlsMaterial } from "./tls-options.ts";
 export { signatureProblem, verifiedChain } from "./verified-chain.ts";

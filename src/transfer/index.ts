@@ -1,14 +1,8 @@
 export type { Write } from "./batch-writer.ts";
 export { asciiJson } from "./bytes.ts";
 export { expiryChecker, expiryOfJson } from "./expiry.ts";
-export {
-  type ExportPart,
-  exportHeader,
-  exportKeys,
-  exportTrailer,
-  type ImportFile,
-} from "./export-file.ts";
-export { httpStore, type Send, writeIdHeader } from "./http-store.ts";
+export { exportHeader, exportKeys, exportTrailer, type ImportFile } from "./export-file.ts";
+export { httpStore, writeIdHeader } from "./http-store.ts";
 export { scan } from "./reads.ts";
 export { matcherOf, SEARCH_BYTES_MAX } from "./search.ts";
 export {

@@ -5,7 +5,7 @@ export { LogReader } from "./log-reader.ts";
 export { seemsWithoutMembershipChange } from "./membership-look.ts";
 export { makeLogDurable, newestSnapshotMark, readEntries, type StoredEntries } from "./recovery.ts";
 export { RESTART_POINT, refuseFirstRelease } from "./restart-point.ts";
-export type { NewestSnapshot, RaftSnapshot, SnapshotFileContent } from "./snapshot-file.ts";
+export type { RaftSnapshot, SnapshotFileContent } from "./snapshot-file.ts";
 export {
   newestSnapshotFile,
   purgeSnapshotFiles,
@@ -15,14 +15,12 @@ export {
 export type {
   LogFinding,
   SnapshotMark,
-  TornTail,
   UnloadedEntries,
   WalBeginning,
   WalMetadata,
   WalObserver,
   WalOptions,
   WalRecovery,
-  WalStatistics,
 } from "./types.ts";
 export { EMPTY_BEGINNING, EMPTY_HARD_STATE } from "./types.ts";
 export type { WalReport } from "./verify-log.ts";

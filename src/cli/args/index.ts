@@ -1,15 +1,9 @@
 export { durationText, parseDurationMs } from "../../base/go-duration.ts";
-export {
-  clampToSafe,
-  type Parsed,
-  parseBool,
-  parseInt64,
-  parseUint64,
-} from "../../base/go-number.ts";
+export { clampToSafe, parseBool, parseInt64, parseUint64 } from "../../base/go-number.ts";
 export { calledName, isCalledCairn } from "./called-name.ts";
 export { checkArguments, warnOfIgnored } from "./check-arguments.ts";
 export { cobraHelp, flagUsages, groupedHelp, groupedUsage } from "./cobra-help.ts";
-export type { Command, CommandGroup, CommandPath } from "./command.ts";
+export type { Command, CommandGroup } from "./command.ts";
 export { inheritedFlags, localFlags } from "./command.ts";
 export { completionCommand } from "./completion-command.ts";
 export { badArguments, ExitCode, ExitError } from "./exit-error.ts";
@@ -29,5 +23,5 @@ export { FlagSet } from "./flag-set.ts";
 export { helpCommand } from "./help-command.ts";
 export { outputVersionFlag } from "./output-flag.ts";
 export { type Program, runCommand } from "./run-command.ts";
-export { type HelpVersions, sectionsHelp } from "./sections-help.ts";
+export { sectionsHelp } from "./sections-help.ts";
 export { parseTtlSeconds, TTL_HELP } from "./ttl-seconds.ts";

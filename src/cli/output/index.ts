@@ -7,7 +7,6 @@ export {
   columnTable,
   commaLines,
   type Field,
-  type FieldValue,
   fieldLine,
   fieldLines,
   ofVersion,
@@ -29,11 +28,11 @@ export {
   messageEntries,
   messageJson,
 } from "./go-json.ts";
-export { goUnquote, type Unquoted } from "./go-unquote.ts";
+export { goUnquote } from "./go-unquote.ts";
 export { hexText } from "./hex-text.ts";
 export { type InputReader, readerOf } from "./input-reader.ts";
 export { keyText } from "./key-text.ts";
-export { type LogLevel, type LogLine, logLine } from "./log-line.ts";
+export { type LogLine, logLine } from "./log-line.ts";
 export {
   OUTPUT_VERSION_FLAG,
   OUTPUT_VERSION_VARIABLE,

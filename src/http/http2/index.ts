@@ -1,7 +1,7 @@
 export { CLIENT_PREFACE, ErrorCode, RepeatedBlock } from "../../api/http2/index.ts";
 export type { ByteAccount } from "./byte-budget.ts";
 export { ByteBudget } from "./byte-budget.ts";
-export type { ConnectionHost, ConnectionOptions, RequestHandler } from "./connection.ts";
+export type { ConnectionHost, RequestHandler } from "./connection.ts";
 export { Http2Connection } from "./connection.ts";
 export type { KeepaliveOptions } from "./keepalive.ts";
 export { DEFAULT_KEEPALIVE, IdleWatch } from "./keepalive.ts";

@@ -1,7 +1,7 @@
 export { callContext, tokenOf } from "./call-context.ts";
 export type { CallCounters } from "./call-counters.ts";
 export { mayUseCertificate } from "./certificate-use.ts";
-export { type GatewayOptions, gatewayPart } from "./gateway.ts";
+export { gatewayPart } from "./gateway.ts";
 export { HeldBytes } from "./held-bytes.ts";
 export { errorResponse, gatewayError, httpStatus } from "./http-status.ts";
 export { jsonBytesMax, readBody } from "./request-body.ts";

@@ -1,10 +1,3 @@
 export { CHANGE_LIMITS } from "./decode-limits.ts";
 export { formsOf, readableValue, type StoredValue } from "./readable-value.ts";
-export {
-  type Manager,
-  readManagers,
-  type ShownValue,
-  shownValue,
-  type ValueType,
-  writerOf,
-} from "./shown-value.ts";
+export { readManagers, shownValue, writerOf } from "./shown-value.ts";

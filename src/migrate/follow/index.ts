@@ -1,2 +1,2 @@
-export { EtcdTransport, type EtcdTransportOptions } from "./etcd-transport.ts";
+export { EtcdTransport } from "./etcd-transport.ts";
 export { Identity } from "./identity.ts";

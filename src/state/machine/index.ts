@@ -35,7 +35,6 @@ export { encodeLargeTxn, isLargeTxn, isLargeTxnCommand } from "./large-txn.ts";
 export {
   applyMemberAttributes,
   applyMembership,
-  type MembershipListener,
   type MembershipReply,
 } from "./membership-change.ts";
 export {
@@ -48,7 +47,6 @@ export {
 } from "./membership-entry.ts";
 export { type LeaseKeys, leaseNeed, putNeed, rangeNeed, txnNeed } from "./needs.ts";
 export {
-  type KvResponse,
   type PendingRead,
   PendingResponse,
   pendingRange,
@@ -59,11 +57,7 @@ export {
   hasFilter,
   isSorted,
 } from "./range.ts";
-export {
-  openReplicatedState,
-  type ReplicatedState,
-  type ReplicatedStateOptions,
-} from "./replicated-state.ts";
+export { openReplicatedState, type ReplicatedState } from "./replicated-state.ts";
 export {
   checkDeleteRange,
   checkPut,
@@ -96,12 +90,6 @@ export {
   restoreRequestOf,
   revisionAfterRestore,
 } from "./restore-request.ts";
-export {
-  type LogEntry,
-  type Reply,
-  type ReplySink,
-  StateMachine,
-  type StateMachineParts,
-} from "./state-machine.ts";
+export { type LogEntry, type Reply, type ReplySink, StateMachine } from "./state-machine.ts";
 export { TermMarks } from "./term-marks.ts";
 export { runReadOnly } from "./txn.ts";

@@ -1,3 +1,3 @@
 export { loggedHandler } from "./call-log.ts";
 export type { ProxyCounters } from "./counters.ts";
-export { GrpcProxy, type ProxyOptions } from "./grpc-proxy.ts";
+export { GrpcProxy } from "./grpc-proxy.ts";
