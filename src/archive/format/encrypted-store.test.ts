@@ -209,3 +209,14 @@ test("the start of a log object needs at most one download, and none after its u
   await other.create("a/log/1", new Uint8Array(100).fill(2));
   for (const _ of ["first", "second"]) expect(await look()).toEqual([2, 1]);
 });
+
+test.each([48, 1000])("%d bytes of a log object are recognized without its key", async (length) => {
+  const store = new FaultStore();
+  store.readStart = async (name) => store.objects.get(name).slice(0, length);
+  const keys = keysOf(KEYS[0]);
+  const [own, other] = [0, 1].map(() => new EncryptedStore(store, keys, TEST_TOOLS));
+  await own.create("a/log/1", new Uint8Array(100).fill(1));
+  Object.assign(keys, keysOf(KEYS[1]));
+  expect(await own.readStart("a/log/1", 48)).toEqual(new Uint8Array(48).fill(1));
+  await expect(other.readStart("a/log/1", 48)).rejects.toThrow("is encrypted with the key");
+});

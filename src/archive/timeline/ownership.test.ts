@@ -165,16 +165,19 @@ test.each([0, 2])("a reverted machine finds its future, less %d removed objects"
   await expectStepDown(run, "read");
 });
 
-test.each([new ArchiveProblem("corrupt"), new MissingKey("withdrawn")])(
-  "a last object that cannot be read does not end its owner (%#)",
-  async (error) => {
+test.each([
+  [new ArchiveProblem("corrupt"), false],
+  [new MissingKey("newer"), true],
+])(
+  "an unreadable last object ends its owner only if it has an unknown key (%#)",
+  async (error, isReplaced) => {
     const { fixture, owner, timeline } = await startSecondOwner();
     const last = logName(timeline, owner.archiver.position().number);
     const read = fixture.store.read.bind(fixture.store);
     fixture.store.read = (name) => (name === last ? Promise.reject(error) : read(name));
     expect(owner.archiver.isOwner()).toBe(false);
     await fixture.log.advance(1);
-    expect(owner.archiver.isOwner()).toBe(true);
+    expect([owner.archiver.isOwner(), owner.takenOver !== null]).toEqual([!isReplaced, isReplaced]);
   },
 );
 
