@@ -12,15 +12,15 @@ export async function flushArchive(
   clock: Clock,
   index: number,
 ): Promise<boolean> {
-  const untilMs = clock.monotonicMs() + FLUSH_MS;
-  const before = archiver.position();
-  let requested = before;
+  const startMs = clock.monotonicMs();
+  let requested = archiver.position();
   archiver.requestObject();
-  while (clock.monotonicMs() < untilMs) {
+  while (clock.monotonicMs() < startMs + FLUSH_MS) {
     await pause(clock, POLL_MS);
     const position = archiver.position();
-    if (position !== null && position !== before && position.last.index >= index) return true;
-    // An upload that was already running may have stopped short of the index.
+    // An upload that was already running may stop short of the index, or may have preceded an outage.
+    const isWritable = archiver.lastUploadStartMs >= startMs;
+    if (isWritable && position !== null && position.last.index >= index) return true;
     if (position !== requested) archiver.requestObject();
     requested = position;
   }

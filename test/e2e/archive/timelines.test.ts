@@ -1,6 +1,14 @@
 // Operators roll back, promote and lose members, with the real programs.
 import { afterAll, expect } from "bun:test";
-import { cpSync, readdirSync, renameSync, rmSync, writeFileSync } from "node:fs";
+import {
+  cpSync,
+  mkdirSync,
+  readdirSync,
+  renameSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from "node:fs";
 import { join } from "node:path";
 import { cairnCommand } from "../../support/cairn-command.ts";
 import { WAIT_MS } from "../../support/limits.ts";
@@ -28,6 +36,14 @@ const run = (program, ...words) =>
   runProgram({ cmd: [...cairnCommand(program), ...words], limitMs: WAIT_MS });
 
 const expectSuccess = ({ code, stderr }) => expect(code, stderr).toBe(0);
+
+/** Switches `place`/archive in one step, because a running member would recreate a missing directory. */
+function setArchiveWritable(place, isWritable) {
+  mkdirSync(`${place}/directory`, { recursive: true });
+  writeFileSync(`${place}/file`, "");
+  symlinkSync(isWritable ? "directory" : "file", `${place}/link`);
+  renameSync(`${place}/link`, `${place}/archive`);
+}
 
 async function startMember(...more: string[]) {
   const flags = await memberFlags();
@@ -168,9 +184,9 @@ long.test.concurrent(
   async () => {
     const place = newDirectory();
     const flags = [`--archive=file://${place}/archive`, "--archive-interval=1h", "--in-memory"];
+    setArchiveWritable(place, true);
     const first = await startMember(...flags);
-    renameSync(join(place, "archive"), join(place, "away"));
-    writeFileSync(join(place, "archive"), "");
+    setArchiveWritable(place, false);
     await first.put("lost");
     expect((await first.stop()).code).toBe(1);
     expect(first.member.log()).toMatch(/revisions (2|up) to 2 may be missing/);
@@ -444,15 +460,14 @@ long.test.concurrent("the only timeline of an archive is listed as current", asy
 long.test.concurrent("a single member grows only when the archive has recorded it", async () => {
   const place = newDirectory();
   const flags = [`--archive=file://${place}/archive`, "--archive-interval=1h", ...CLUSTER];
+  setArchiveWritable(place, true);
   const founder = await startMember(...flags, `--data-dir=${place}/data`);
   const add = () =>
     founder.call("cluster/member/add", { peerURLs: ["http://127.0.0.1:3"], isLearner: true });
-  renameSync(`${place}/archive`, `${place}/unmounted`);
-  writeFileSync(`${place}/archive`, "");
+  setArchiveWritable(place, false);
   expect((await add()).message).toContain("while the archive cannot be written");
   expect((await founder.call("cluster/member/list", {})).members).toHaveLength(1);
-  rmSync(`${place}/archive`);
-  renameSync(`${place}/unmounted`, `${place}/archive`);
+  setArchiveWritable(place, true);
   await until(async () => !(await add()).message?.includes("cannot be written"));
   // Whether the change is archived before the response depends on timing, so the archive simulation checks that.
   await founder.stop();
