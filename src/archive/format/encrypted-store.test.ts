@@ -220,3 +220,15 @@ test.each([48, 1000])("%d bytes of a log object are recognized without its key",
   expect(await own.readStart("a/log/1", 48)).toEqual(new Uint8Array(48).fill(1));
   await expect(other.readStart("a/log/1", 48)).rejects.toThrow("is encrypted with the key");
 });
+
+test("a log object that a retry has found is recognized without its key", async () => {
+  const store = new FaultStore();
+  const keys = keysOf(KEYS[0]);
+  const [own, lostAttempt] = [0, 1].map(() => new EncryptedStore(store, keys, TEST_TOOLS));
+  await own.create("a/log/1", new Uint8Array(100).fill(1));
+  await lostAttempt.create("a/log/2", new Uint8Array(100).fill(2));
+  expect(await own.create("a/log/2", new Uint8Array(100).fill(3))).toBe(false);
+  for (const name of ["a/log/2", "a/log/1"]) await own.read(name);
+  Object.assign(keys, keysOf(KEYS[1]));
+  expect(await own.readStart("a/log/2", 48)).toEqual(new Uint8Array(48).fill(2));
+});
