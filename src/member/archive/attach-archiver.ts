@@ -141,10 +141,10 @@ export function attachArchiver(options: AttachOptions): AttachedArchiver {
   }
   feed.keepFor(archiver, start.instance.isSynced);
   feed.fenceBy(archiver, {
-    async flushArchive() {
+    async flushArchive({ needsNewUpload = false } = {}) {
       // After a recovery from quorum loss, the archive still lists the old members, which prevents a takeover.
       if (start.mustFork && start.hasPeers && archiver.position() === null) return true;
-      return flushArchive(archiver, clock, feed.committed());
+      return flushArchive(archiver, clock, feed.committed(), needsNewUpload);
     },
     onForeignLeader(leader) {
       const message =

@@ -7,7 +7,7 @@ import { flushArchive } from "./flush-archive.ts";
 const EARLIER_UPLOADS = ["none", "with all entries", "without the last entry"];
 
 /** Flushes while the response to an earlier upload is on its way. Returns the result and the number of missing entries. */
-async function flushAfter(earlierUpload, isSynced, isWritable) {
+async function flushAfter(earlierUpload, isSynced, isWritable, needsNewUpload) {
   const fixture = new ArchiveFixture();
   const { log, store, clock } = fixture;
   const instance = { id: "owner", host: "member", isSynced };
@@ -32,7 +32,7 @@ async function flushAfter(earlierUpload, isSynced, isWritable) {
   if (earlierUpload === "without the last entry") fixture.write(member);
   isDown = !isWritable;
   const index = log.entries.length;
-  const flushed = flushArchive(member.archiver, clock, index).then((isFlushed) => ({
+  const flushed = flushArchive(member.archiver, clock, index, needsNewUpload).then((isFlushed) => ({
     isFlushed,
     missing: index - member.archiver.position().last.index,
   }));
@@ -42,10 +42,21 @@ async function flushAfter(earlierUpload, isSynced, isWritable) {
 
 describe.each([true, false])("a flush (synced: %p)", (isSynced) => {
   test.each(EARLIER_UPLOADS)("archives every entry (earlier upload: %s)", async (earlier) => {
-    expect(await flushAfter(earlier, isSynced, true)).toEqual({ isFlushed: true, missing: 0 });
+    for (const needsNewUpload of [true, false]) {
+      const result = await flushAfter(earlier, isSynced, true, needsNewUpload);
+      expect(result).toEqual({ isFlushed: true, missing: 0 });
+    }
   });
 
-  test.each(EARLIER_UPLOADS)("fails during an outage (earlier upload: %s)", async (earlier) => {
-    expect(await flushAfter(earlier, isSynced, false)).toMatchObject({ isFlushed: false });
+  test.each(EARLIER_UPLOADS)("can detect an outage (earlier upload: %s)", async (earlier) => {
+    expect((await flushAfter(earlier, isSynced, false, true)).isFlushed).toBe(false);
   });
+
+  test.each(EARLIER_UPLOADS)(
+    "otherwise needs any upload of the last entry (%s)",
+    async (earlier) => {
+      const { isFlushed } = await flushAfter(earlier, isSynced, false, false);
+      expect(isFlushed).toBe(earlier === "with all entries");
+    },
+  );
 });

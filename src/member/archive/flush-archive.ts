@@ -11,16 +11,18 @@ export async function flushArchive(
   archiver: Archiver,
   clock: Clock,
   index: number,
+  needsNewUpload: boolean,
 ): Promise<boolean> {
   const startMs = clock.monotonicMs();
-  let requested = archiver.position();
+  const before = archiver.position();
+  let requested = before;
   archiver.requestObject();
   while (clock.monotonicMs() < startMs + FLUSH_MS) {
     await pause(clock, POLL_MS);
     const position = archiver.position();
-    // An upload that was already running may stop short of the index, or may have preceded an outage.
-    const isWritable = archiver.lastUploadStartMs >= startMs;
-    if (isWritable && position !== null && position.last.index >= index) return true;
+    const isUploaded = needsNewUpload ? archiver.lastUploadStartMs >= startMs : position !== before;
+    if (isUploaded && position !== null && position.last.index >= index) return true;
+    // An upload that was already running may have stopped short of the index.
     if (position !== requested) archiver.requestObject();
     requested = position;
   }

@@ -135,7 +135,7 @@ export class MemberCluster implements ClusterService {
     }
     // While the archive shows a single member, that member takes the cluster over if it starts with an
     // empty disk. Beside members that the archive does not know, this would create a second cluster.
-    void splitGuard.flushArchive().then((isWritable) => {
+    void splitGuard.flushArchive({ needsNewUpload: true }).then((isWritable) => {
       const problem = isWritable ? guard.refusalToAdd(member) : errArchiveUnreachable;
       this.#change(change, member, problem, call, async (response) => {
         if (await splitGuard.flushArchive()) succeed(response);
