@@ -975,6 +975,13 @@ test.each([
   expect(lines.join("\n")).toMatch(expected);
 });
 
+test("--archive-sync is never recommended for several members", () => {
+  const members = ["true", "false", "false"].map((value, at) =>
+    member(at + 1, { report: { ...REPORT, ...withSetting("archive-sync", value, false) } }),
+  );
+  expect(findingsOf(CLUSTER_CHECKS, cluster({ members }))[0].remedy).toContain("Remove it");
+});
+
 test("a summary says what matters most", () => {
   const said = (changes: Partial<ClusterFacts>, ledSeconds: number | null = 4 * DAY_SECONDS) =>
     clusterSummary(cluster(changes), findingsOf(CLUSTER_CHECKS, cluster(changes)), ledSeconds);

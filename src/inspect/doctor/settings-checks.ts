@@ -40,6 +40,8 @@ function differences(facts: ClusterFacts): Finding[] {
 
 /** Suggests the most permissive value, because it rejects nothing that any member accepts now. */
 function remedyOf(name: string, values: readonly string[]): string {
+  if (name === "archive-sync")
+    return "--archive-sync is only for a single member. Remove it, and restart the member that had it.";
   const ranks = values.map((value) => RANKS.get(value) ?? Number(value));
   // For a retention, 0 means that everything is kept, and a number depends on the mode.
   const canSet = RUNTIME_FLAGS.some((flag) => flag === name && !flag.startsWith("auto-compaction"));

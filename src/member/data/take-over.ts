@@ -145,7 +145,7 @@ export class Takeover {
         if (isSynced && facts.database!.memberCount > 1) {
           logger.warn(
             "--archive-sync is intended for a single member: in a larger cluster, " +
-              "writes wait for the archive only while this member is the leader",
+              "writes wait for the archive only while this member is the leader, and only if they are sent to it",
           );
         }
         return {
