@@ -6,11 +6,12 @@ const MIB = 1024 * 1024;
 test.each([
   [Infinity, 1, { measurements: 4, collections: 0 }],
   [128, 1, { measurements: 8, collections: 0 }],
-  [128, 32, { measurements: 2, collections: 0 }],
+  [160, 32, { measurements: 2, collections: 0 }],
+  [48, 4, { measurements: 16, collections: 0 }],
   [48, 1, { measurements: 22, collections: 0 }],
-  [16, 1, { measurements: 64, collections: 0 }],
+  [16, 1 / 2, { measurements: 64, collections: 0 }],
   [16, 1 / 64, { measurements: 64, collections: 0 }],
-  [0, 1 / 64, { measurements: 128, collections: 0 }],
+  [1, 1 / 64, { measurements: 128, collections: 0 }],
 ])(
   "with a steady %p MiB free, 64 MiB in messages of %p MiB cost %j",
   (freeMib, messageMib, expected) => {
@@ -41,7 +42,7 @@ test("the window follows the free memory, and has no limit without a shortage", 
 });
 
 test("only free memory that is below 32 MiB and falling causes a collection", () => {
-  const readings = [60, 40, 32, 24, 30, 28, 25, 24, 21];
+  const readings = [60, 40, 33, 24, 30, 28, 25, 24, 21];
   const collectedAt = [];
   let freeMib;
   const note = garbageLimiter(
@@ -65,3 +66,18 @@ test("large messages are collected each time that they use up what was freed", (
     expect(freeMib).toBe(20);
   }
 });
+
+// The runtime returns memory some time after a collection, so the readings can rise while a watch catches up.
+test.each([[[6, 17]], [[20, 20]], [[40, 40]]])(
+  "the copies of a large message count as used before they are made, with %j MiB free",
+  (readings) => {
+    const collectedAt = [];
+    let freeMib;
+    const note = garbageLimiter(
+      () => freeMib * MIB,
+      () => collectedAt.push(freeMib),
+    );
+    for (freeMib of readings) note(4 * MIB);
+    expect(collectedAt).toEqual(readings);
+  },
+);
