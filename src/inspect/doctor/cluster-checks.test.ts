@@ -982,6 +982,15 @@ test("--archive-sync is never recommended for several members", () => {
   expect(findingsOf(CLUSTER_CHECKS, cluster({ members }))[0].remedy).toContain("Remove it");
 });
 
+test.each([1, 2, 3])("the full disk of m%d precedes those that are only short of space", (full) => {
+  const members = [1, 2, 3].map((id) =>
+    member(id, { report: { ...REPORT, diskFreeBytes: 2e6, isDiskFull: id === full } }),
+  );
+  const found = findingsOf(CLUSTER_CHECKS, cluster({ members }));
+  expect(found.map(({ severity }) => severity)).toEqual(["risk", "risk", "risk"]);
+  expect(found[0].what).toStartWith(`The disk of m${full} is almost full`);
+});
+
 test("a summary says what matters most", () => {
   const said = (changes: Partial<ClusterFacts>, ledSeconds: number | null = 4 * DAY_SECONDS) =>
     clusterSummary(cluster(changes), findingsOf(CLUSTER_CHECKS, cluster(changes)), ledSeconds);

@@ -23,13 +23,18 @@ export const room: ClusterCheck = {
   name: "room",
   question: "Does every disk have enough free space?",
   look: (facts) =>
-    reporting(facts).flatMap((member) =>
+    fullFirst(facts).flatMap((member) =>
       [
         ...inodeFindings(nameOf(member), member.report),
         ...spaceFindings(nameOf(member), member.report, facts),
       ].map((each): Finding => (stillServes(member, facts) ? { ...each, severity: "risk" } : each)),
     ),
 };
+
+/** Returns the reporting members. Full ones come first, because their findings can have the same severity as others. */
+function fullFirst(facts: ClusterFacts): ReturnType<typeof reporting> {
+  return reporting(facts).sort((a, b) => +!a.report.isDiskFull - +!b.report.isDiskFull);
+}
 
 /** A full member continues on its reserve for as long as a quorum has room. */
 function stillServes(member: MemberFacts, facts: ClusterFacts): boolean {

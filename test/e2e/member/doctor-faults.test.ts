@@ -63,18 +63,18 @@ class Scene {
   }
 
   async putUntilRejected(keyOf, bytes, member) {
-    for (
-      let count = 0;
-      count < 5000 && "ok" in (await this.put(keyOf(count), bytes, member));
-      count++
-    );
+    for (let count = 0; count < 5000; count++) {
+      const { error } = await this.put(keyOf(count), bytes, member);
+      if (error?.details.includes("database space exceeded")) return;
+    }
   }
 
   /** Writes ten values per second, one at a time, until the cluster is healed. */
-  keepWriting(bytes) {
+  keepWriting(bytes, keyOf = () => "load") {
     let running = null;
+    let count = 0;
     const timer = setInterval(() => {
-      running ??= this.put("load", bytes).finally(() => (running = null));
+      running ??= this.put(keyOf(count++), bytes).finally(() => (running = null));
     }, 100);
     this.onHeal(() => clearInterval(timer));
   }
@@ -369,7 +369,11 @@ const FAULTS = {
   },
   "live keys fill all disks": {
     flags: smallDisk,
-    inject: (scene) => scene.putUntilRejected((count) => `/blobs/${count}`, 100_000),
+    async inject(scene) {
+      await scene.putUntilRejected((count) => `/blobs/${count}`, 100_000);
+      // A member can still gain some room by trimming its log after the first rejection.
+      scene.keepWriting(100_000, (count) => `/blobs/later-${count}`);
+    },
     cause: /^The disk of m\d is almost full.*It holds \d+ MB of data.*sample: \/blobs\//,
     also: /^The disk of m\d /,
     command: COMPACT,
