@@ -1,7 +1,7 @@
 // Scripted runs in which members start, stop and replace each other at awkward times. `mutants.ts` has the change of
 // the source that makes each of these tests fail.
 
-import { expect } from "bun:test";
+import { expect, test as quickTest } from "bun:test";
 import { findEnd, readCurrent } from "../../../src/archive/index.ts";
 import { runSteps } from "../../../src/base/budget.ts";
 import { LogReader } from "../../../src/wal/index.ts";
@@ -136,6 +136,25 @@ test("a second member is archived before its addition is acknowledged", () =>
     },
     { intervalMs: HOUR_MS },
   ));
+
+quickTest("an upload from before an outage does not let a second member be added", () =>
+  runScenario("backup", async (run) => {
+    const founder = await run.start();
+    await run.quiet(1000);
+    const upload = run.delay(/^create .*\/log\//, 500);
+    await run.fleet.clients.write(founder);
+    await upload;
+    run.bucket.disturb("rejecting", HOUR_MS, null);
+
+    const request = { peerURLs: ["http://m2.test:2380"], isLearner: true };
+    const error = await new Promise((resolve) => {
+      const call = new ClientCall((_, error) => resolve(error));
+      founder.process.input(0, () => founder.member!.services.cluster.memberAdd(request, call));
+    });
+    expect(error?.message).toContain("while the archive cannot be written");
+    expect(founder.member!.state.membership.count()).toBe(1);
+  }),
+);
 
 test("a time during a clean stop is restored", () =>
   runScenario("backup", async (run) => {

@@ -402,6 +402,11 @@ const MUTANTS: readonly [name: string, finder: Mode | NamedTest, ...edits: Edit[
     edit("server/membership/member-cluster.ts", "await splitGuard.flushArchive()", "true"),
   ],
   [
+    "any upload proves that the archive can record a second member",
+    testIn("lifecycle", "an upload from before an outage does not let a second member be added"),
+    edit("server/membership/member-cluster.ts", "{ needsNewUpload: true }", ""),
+  ],
+  [
     "an owner with clients does not respond to a standby",
     testIn("standby", "do not alternate"),
     edit("archive/writer/standby.ts", ".finally(writeObject)", ""),
