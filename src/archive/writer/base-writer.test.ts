@@ -4,7 +4,7 @@ import { SimClock } from "../../io/testing/sim-clock.ts";
 import { isArchiveError } from "../format/archive-problem.ts";
 import { ArchiveFixture } from "../testing/archive-fixture.ts";
 import { ArchivingMember } from "../testing/archived-log.ts";
-import { BaseWriter, hasShrunk } from "./base-writer.ts";
+import { BaseWriter } from "./base-writer.ts";
 
 test("a base waits for a database that is behind the log without a busy loop", async () => {
   const clock = new SimClock();
@@ -47,8 +47,16 @@ test.each([
   [100, 51, 1, false],
   [100, 1, 0, false],
 ])("from %d to %p MiB with %d later entries, a base is due: %p", (from, to, entries, isDue) => {
-  const base = { sizeBytes: from * 2 ** 20, mark: { index: 5 } };
-  expect(hasShrunk(base, 5 + entries, to * 2 ** 20)).toBe(isDue);
+  // The largest size is either that of the base, or one that the database has reached since.
+  for (const [sizeBytes, peakBytes] of [
+    [from * 2 ** 20, 0],
+    [0, from * 2 ** 20],
+  ]) {
+    const base = { sizeBytes, mark: { index: 5 } };
+    const writer = new BaseWriter(new ArchiveFixture().log.files, {}, new SimClock());
+    writer.peakBytes = peakBytes;
+    expect(writer.hasShrunk(base, 5 + entries, to * 2 ** 20)).toBe(isDue);
+  }
 });
 
 test.each([
@@ -71,3 +79,18 @@ test.each([
     expect([...store.objects.keys()].filter((name) => name.includes("/base/"))).toHaveLength(count);
   },
 );
+
+test("a store that has grown and shrunk since its base gets exactly one new base", async () => {
+  const fixture = new ArchiveFixture();
+  const { log, store } = fixture;
+  const member = new ArchivingMember(log, null, { archiveIsOnlyCopy: true });
+  Object.assign(member, { isLeading: true, isAloneInCluster: true });
+  const counts = [];
+  for (const sizeBytes of [0, 20 << 20, 0, 0]) {
+    member.databaseBytes = () => sizeBytes;
+    fixture.write(member);
+    await log.advance(330_000);
+    counts.push([...store.objects.keys()].filter((name) => name.includes("/base/")).length);
+  }
+  expect(counts).toEqual([1, 1, 2, 2]);
+});
