@@ -181,6 +181,20 @@ test.each([
   },
 );
 
+test("a shorter log that ends with an unknown key ends its former owner", async () => {
+  const run = await startSecondOwner();
+  const { store } = run.fixture;
+  run.putBack();
+  const { end } = await run.fixture.takeOver(run.timeline, true);
+  expect(end.number).toBeLessThan(run.owner.archiver.position().number);
+  const read = store.read.bind(store);
+  store.read = (name) =>
+    name === logName(run.timeline, end.number)
+      ? Promise.reject(new MissingKey("newer"))
+      : read(name);
+  await expectStepDown(run, "read");
+});
+
 test("a check reads only the header of the last object, if the store can do that", async () => {
   const { fixture, owner, timeline } = await startSecondOwner();
   const { log, store } = fixture;
