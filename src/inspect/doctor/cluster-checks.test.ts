@@ -991,6 +991,16 @@ test.each([1, 2, 3])("the full disk of m%d precedes those that are only short of
   expect(found[0].what).toStartWith(`The disk of m${full} is almost full`);
 });
 
+test.each([
+  [1n, ["divergence", "members"]],
+  [3n, ["divergence", "quorum"]],
+])("two running members count as a quorum only if they have one history (%#)", (id, checks) => {
+  const witness = member(2, { report: { ...REPORT, divergedIds: [id] } });
+  const members = [member(1), witness, member(3, down)];
+  const found = findingsOf(CLUSTER_CHECKS, cluster({ members }));
+  expect(found.map(({ check }) => check).sort()).toEqual(checks);
+});
+
 test("a summary says what matters most", () => {
   const said = (changes: Partial<ClusterFacts>, ledSeconds: number | null = 4 * DAY_SECONDS) =>
     clusterSummary(cluster(changes), findingsOf(CLUSTER_CHECKS, cluster(changes)), ledSeconds);

@@ -56,17 +56,11 @@ function quorumFindings(facts: ClusterFacts): Finding[] {
   if (alive < needed) {
     if (facts.hasQuorum === true) return [];
     const full = voters(facts).filter(({ waiting }) => waiting?.cause === "disk-full");
-    if (alive + full.length >= needed) {
+    const symptom = (remedy: string): Finding[] => {
       const what = `The cluster has lost quorum and rejects writes. ${shortfallText(alive, all)}`;
-      return [
-        {
-          severity: "fault",
-          what,
-          remedy: `Free up disk space on ${namesOf(full)}.`,
-          isSymptom: true,
-        },
-      ];
-    }
+      return [{ severity: "fault", what, remedy, isSymptom: true }];
+    };
+    if (alive + full.length >= needed) return symptom(`Free up disk space on ${namesOf(full)}.`);
     // The status may have come from an isolated member, while another one follows a leader.
     if (facts.hasQuorum === undefined || knowsLeader) {
       const what = `The cluster has not confirmed that it accepts writes. ${shortfallText(alive, all)}`;
@@ -78,17 +72,8 @@ function quorumFindings(facts: ClusterFacts): Finding[] {
     const fixable = voters(facts).filter(
       (each) => !isRunning(each, facts) && hasPeerFinding(each, facts),
     );
-    if (alive + fixable.length >= needed) {
-      const what = `The cluster has lost quorum and rejects writes. ${shortfallText(alive, all)}`;
-      return [
-        {
-          severity: "fault",
-          what,
-          remedy: `Fix the connections to ${namesOf(fixable)}.`,
-          isSymptom: true,
-        },
-      ];
-    }
+    if (alive + fixable.length >= needed)
+      return symptom(`Fix the connections to ${namesOf(fixable)}.`);
     return [lostQuorumFinding(alive, all, survivorOf(facts))];
   }
   if (facts.hasQuorum === false && !knowsLeader) {
@@ -99,7 +84,10 @@ function quorumFindings(facts: ClusterFacts): Finding[] {
     if (!reporting(facts).some((member) => hasKnownCause(member, facts))) return [finding];
     return [{ ...finding, remedy: "Fix the other problems first.", isSymptom: true }];
   }
-  if (alive > needed || all < 3) return [];
+  // Members with different histories form no quorum together, so their number says nothing.
+  const divergedIds = reporting(facts).flatMap(({ report }) => report.divergedIds ?? []);
+  const isSplit = reporting(facts).some(({ id }) => divergedIds.includes(id));
+  if (alive > needed || all < 3 || isSplit) return [];
   const condition = facts.downIds === undefined ? "if the rest are down, " : "";
   const what =
     `${alive} of ${all} voting members respond: ${condition}one more ` +
