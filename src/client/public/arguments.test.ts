@@ -224,6 +224,12 @@ test("the signal of a client releases its leases", async () => {
   expect(last()).toEqual({ ID: 1n });
 });
 
+test("a password beside an empty user causes a warning", async () => {
+  using warn = spyOn(console, "warn").mockImplementation(() => {});
+  await connect(server.endpoint, { user: "", password: "secret" }).close();
+  expect(warn.mock.calls.join()).toContain('ignores the option "password"');
+});
+
 test("a user and password in the URL are used", async () => {
   let login = null;
   const guarded = await FakeMember.start((name, request, call) => {
