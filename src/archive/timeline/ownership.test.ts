@@ -195,6 +195,17 @@ test("a shorter log that ends with an unknown key ends its former owner", async 
   await expectStepDown(run, "read");
 });
 
+test("an emptied archive whose current timeline has an unknown key ends its former owner", async () => {
+  const run = await startSecondOwner();
+  const { store } = run.fixture;
+  for (const name of store.objects.keys())
+    if (!name.startsWith("current/")) store.objects.delete(name);
+  const read = store.read.bind(store);
+  store.read = (name) =>
+    name.startsWith("current/") ? Promise.reject(new MissingKey("newer")) : read(name);
+  await expectStepDown(run, "read");
+});
+
 test("a check reads only the header of the last object, if the store can do that", async () => {
   const { fixture, owner, timeline } = await startSecondOwner();
   const { log, store } = fixture;

@@ -457,7 +457,7 @@ const MUTANTS: readonly [name: string, finder: Mode | NamedTest, ...edits: Edit[
   [
     "a free next name proves that the log is still this instance's",
     "synced",
-    edit("archive/timeline/ownership.ts", "this.#verifyLast(position),", ""),
+    edit("archive/timeline/ownership.ts", "this.#verifyLast(position)", "Promise.resolve(false)"),
   ],
   [
     "an upload after a lapse precedes its check",
