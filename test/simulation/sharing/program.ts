@@ -116,7 +116,7 @@ export class Program {
   }
 
   /** Resolves with the response, or with the message of an error in `error`. */
-  call(service, type, request = {}, { timeoutMs = Infinity, idempotencyKey } = {}) {
+  call(service, type, request = {}, { timeoutMs = Infinity, idempotencyKey, arrivesAtOnce } = {}) {
     const method = type
       .replace("AuthUser", "User")
       .replace("Compaction", "Compact")
@@ -130,7 +130,7 @@ export class Program {
       const done = (response, error) =>
         respond(error ? { error: error.message } : onWire(`${type}Response`, response));
       member.api[service][method](onWire(`${type}Request`, request), new ClientCall(done, context));
-    });
+    }, arrivesAtOnce);
   }
 
   async put(key, fields = {}, options = {}) {
@@ -194,10 +194,11 @@ export class Program {
     });
   }
 
-  #exchange(handle) {
+  #exchange(handle, arrivesAtOnce = false) {
     const current = this.#first.latest;
     return new Promise((respond) => {
       void current.ended.promise.then(() => respond({ error: current.reason }));
+      if (arrivesAtOnce) return handle(current.member, respond);
       void current.ready.promise.then(() =>
         this.process.input(0.5, () => {
           if (current.isServing) handle(current.member, respond);
