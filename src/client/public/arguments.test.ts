@@ -226,6 +226,8 @@ test("the signal of a client releases its leases", async () => {
 
 test("a password beside an empty user causes a warning", async () => {
   using warn = spyOn(console, "warn").mockImplementation(() => {});
+  await connect(server.endpoint, { user: "", password: "" }).close();
+  expect(warn).not.toHaveBeenCalled();
   await connect(server.endpoint, { user: "", password: "secret" }).close();
   expect(warn.mock.calls.join()).toContain('ignores the option "password"');
 });
