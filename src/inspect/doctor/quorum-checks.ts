@@ -92,12 +92,6 @@ function quorumFindings(facts: ClusterFacts): Finding[] {
   const what =
     `${alive} of ${all} voting members respond: ${condition}one more ` +
     "failure will cause quorum loss and stop all writes.";
-  return [
-    {
-      severity: "risk",
-      what,
-      remedy: "Bring the missing members back before you stop or restart any other member.",
-      isSymptom: true,
-    },
-  ];
+  const remedy = "Bring the missing members back before you stop or restart any other member.";
+  return [{ severity: "risk", what, remedy, isSymptom: true }];
 }
