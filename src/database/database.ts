@@ -241,6 +241,11 @@ export class Database extends BatchedBuckets {
     return this.#snapshots === 0 ? 0 : this.tree.pendingBytes();
   }
 
+  /** Returns the most that `inUseBytes` lacks because new rows have replaced pages whose copies are not committed. */
+  replacedBytes(): number {
+    return this.volatileBytes() === 0 ? 0 : this.tree.pendingBytes();
+  }
+
   /** The open snapshots whose progress depends on a client, a peer or the archive. */
   get transfers(): ReadonlySet<DatabaseSnapshot> {
     return this.#transfers;
