@@ -1,6 +1,6 @@
 // `cairn ctl` reads a private copy of the store in a bucket.
 import { afterAll, beforeAll, expect, test } from "bun:test";
-import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { encodeLeaseGrantRequest, encodePutRequest } from "../../../src/api/index.ts";
 import { ArchiveFixture } from "../../../src/archive/testing/archive-fixture.ts";
@@ -30,7 +30,6 @@ beforeAll(() => {
   );
   process.env.STORAGE_EMULATOR_HOST = writable.url.origin;
   directory = mkdtempSync(`${tmpdir()}/ctl-`);
-  mkdirSync(`${directory}/a, b`);
 });
 afterAll(async () => {
   delete process.env.STORAGE_EMULATOR_HOST;
@@ -39,10 +38,12 @@ afterAll(async () => {
 });
 
 async function cairn(line) {
+  // Commands may run concurrently, so each has its own directory.
+  const temporary = mkdtempSync(`${directory}/a, b-`);
   const env = {
     ...process.env,
     STORAGE_EMULATOR_HOST: readOnly.url.origin,
-    TMPDIR: `${directory}/a, b`,
+    TMPDIR: temporary,
     ETCDCTL_DIAL_TIMEOUT: `${WAIT_MS}ms`,
     ETCDCTL_COMMAND_TIMEOUT: `${WAIT_MS}ms`,
   };
@@ -50,7 +51,7 @@ async function cairn(line) {
   const child = Bun.spawn([executablePath(), ...line.split(" ")], options);
   const [output, errors] = await Promise.all([child.stdout.text(), child.stderr.text()]);
   const code = await child.exited;
-  expect(readdirSync(`${directory}/a, b`)).toEqual([]);
+  expect(readdirSync(temporary)).toEqual([]);
   return { code, output, errors };
 }
 
