@@ -38,3 +38,15 @@ test("a member that missed an update needs another leader, and a wrong URL needs
   const [wrong] = findingsOf({ links: [{ ...LINK, probeProblem: MOVED }] }, behind);
   expect(wrong.remedy).toContain("cairn ctl member update 1");
 });
+
+test("broken connections rank below a starved member only if it is an end of each", () => {
+  const broken = { links: [{ ...LINK, failures: 5, failure: "connection closed" }] };
+  const starved = { tickDelayMs: 450 };
+  const isSymptom = (...reports) => findingsOf(...reports).map((finding) => finding.isSymptom);
+  expect(isSymptom({}, { ...broken, ...starved })).toEqual([true]);
+  expect(isSymptom(starved, { links: [{ ...broken.links[0], memberId: 2n }] })).toEqual([true]);
+  expect(isSymptom({}, broken)).toEqual([false]);
+  expect(isSymptom({}, { ...broken, tickDelayMs: 60 })).toEqual([false]);
+  expect(isSymptom(starved, broken)).toEqual([false]);
+  expect(isSymptom(broken, { ...broken, ...starved })).toEqual([false]);
+});

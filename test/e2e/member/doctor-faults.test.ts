@@ -365,6 +365,8 @@ const FAULTS = {
     inject: (scene) => scene.hold("throttled", scene.follower),
     electionMs: 1200,
     cause: /^FOLLOWER is short of CPU time/,
+    // On a busy machine, the pauses can outlast the timeout of its connections.
+    also: /^Within the last minute, the connection broke .*FOLLOWER/,
     command: "cairn ctl top",
   },
   "live keys fill all disks": {
