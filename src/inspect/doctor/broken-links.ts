@@ -5,6 +5,7 @@ import { isImpaired, isRunning } from "./connectivity.ts";
 import type { Finding } from "./finding.ts";
 import { nameOf, reporting } from "./member-check.ts";
 import type { LinkReport } from "./member-report.ts";
+import { isStarved } from "./process-checks.ts";
 import { causeOf } from "./text-causes.ts";
 
 /** Each restart breaks a connection once, so a few breaks are normal while both members work. */
@@ -52,7 +53,11 @@ export function brokenLinkFindings(links: readonly BrokenLink[]): Finding[] {
   const suspects = links.some(hasFallenSilent)
     ? "If connections open and then fall silent, large packets may be dropped, so compare the MTU along the path."
     : "A firewall or a proxy may be resetting connections.";
-  return [{ severity, what, remedy: `Check the network ${placeOf(links)}. ${suspects}` }];
+  const isSymptom = links.every(
+    ({ from, to, isHarmful }) => !isHarmful && (isStarved(from.report!) || isStarved(to.report!)),
+  );
+  const remedy = `Check the network ${placeOf(links)}. ${suspects}`;
+  return [{ severity, what, remedy, isSymptom }];
 }
 
 /** Names the member that all of these links have in common, if there is exactly one. */

@@ -42,11 +42,21 @@ test("a member that missed an update needs another leader, and a wrong URL needs
 test("broken connections rank below a starved member only if it is an end of each", () => {
   const broken = { links: [{ ...LINK, failures: 5, failure: "connection closed" }] };
   const starved = { tickDelayMs: 450 };
-  const isSymptom = (...reports) => findingsOf(...reports).map((finding) => finding.isSymptom);
+  const isSymptom = (...reports) => findingsOf(...reports).map((each) => !!each.isSymptom);
   expect(isSymptom({}, { ...broken, ...starved })).toEqual([true]);
   expect(isSymptom(starved, { links: [{ ...broken.links[0], memberId: 2n }] })).toEqual([true]);
   expect(isSymptom({}, broken)).toEqual([false]);
   expect(isSymptom({}, { ...broken, tickDelayMs: 60 })).toEqual([false]);
   expect(isSymptom(starved, broken)).toEqual([false]);
   expect(isSymptom(broken, { ...broken, ...starved })).toEqual([false]);
+});
+
+test("a crash loop and a harmful link do not rank below a starved member", () => {
+  const links = [{ ...LINK, memberId: 2n, failures: 5, failure: "connection closed" }];
+  const starved = { links, tickDelayMs: 450, uptimeSeconds: 100 };
+  const [restarts] = findingsOf({ uptimeSeconds: 1 }, starved);
+  const [harmful] = findingsOf({ failsWrites: true }, starved);
+  expect(restarts.what).toStartWith("m2 seems to keep restarting");
+  expect(harmful.severity).toBe("fault");
+  expect([restarts, harmful].filter(({ isSymptom }) => isSymptom)).toEqual([]);
 });

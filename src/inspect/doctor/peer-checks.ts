@@ -10,7 +10,7 @@ import { hasJustStarted, isRunning, isSilence } from "./connectivity.ts";
 import type { Finding } from "./finding.ts";
 import { type ClusterCheck, nameOf, namesOf, reporting } from "./member-check.ts";
 import { isCongested, isLossy, lossyLinks } from "./network-checks.ts";
-import { isShortOfCpu, isStarved } from "./process-checks.ts";
+import { isShortOfCpu } from "./process-checks.ts";
 import { emptyMemberFinding } from "./self-managed-checks.ts";
 import { causeOf } from "./text-causes.ts";
 
@@ -69,12 +69,10 @@ export const peers: ClusterCheck = {
       ({ from, to }) =>
         !hasCopy && !failures.some((each) => each.from.id === from.id && each.to.id === to.id),
     );
-    const isSymptom =
-      lossyLinks(facts).length > 0 ||
-      broken.every(({ from, to }) => [from, to].some(({ report }) => report && isStarved(report)));
+    const hasLoss = lossyLinks(facts).length > 0;
     return [
       ...byTarget(failures).map((each) => missedUpdateOf(each, facts) ?? findingOf(each)),
-      ...brokenLinkFindings(broken).map((finding) => ({ ...finding, isSymptom })),
+      ...brokenLinkFindings(broken).map((each) => (hasLoss ? { ...each, isSymptom: true } : each)),
       ...byTarget(probeFailuresOf(facts).filter(({ isDoubtful }) => !isDoubtful)).map(
         probeFindingOf,
       ),
