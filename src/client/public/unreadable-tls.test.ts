@@ -68,7 +68,9 @@ test("settings that work are not blamed for an outage", () => {
 });
 
 test("a call keeps waiting for an endpoint without TLS", async () => {
-  await using kv = connect([url, url.replace("https", "http")], { tls: { ...tls, key: "unused" } });
+  // The listener suppresses a warning that is printed only once, and that a later test expects.
+  const options = { tls: { ...tls, key: "unused" }, onConnection() {} };
+  await using kv = connect([url, url.replace("https", "http")], options);
   expect((await kv.get("a", { timeout: "50ms" }).catch((error) => error)).code).toBe("TIMEOUT");
 });
 

@@ -10,6 +10,7 @@ import { long, needs } from "../../support/marks.ts";
 import { repositoryDirectory } from "../../support/reference.ts";
 import { until } from "../../support/until.ts";
 import { createProject, membersOf, RUNTIME, startProgram } from "../../support/user-project.ts";
+import { warningsOf } from "../../support/warnings.ts";
 import { BUCKET, startS3 } from "../archive/s3-server.ts";
 
 const RETENTION = "auto-compaction-retention";
@@ -26,7 +27,7 @@ afterAll(() => {
   rmSync(project, { recursive: true });
 });
 
-const warnings = () => warn.mock.calls.flat();
+const warnings = () => warningsOf(warn);
 
 async function retentionAfter(location, options) {
   await using kv = await open(location, options);

@@ -7,6 +7,7 @@ import { long, needs } from "../../support/marks.ts";
 import { repositoryDirectory } from "../../support/reference.ts";
 import { until } from "../../support/until.ts";
 import { createProject, processesWith } from "../../support/user-project.ts";
+import { warningsOf } from "../../support/warnings.ts";
 import { SharedSite } from "./shared-site.ts";
 
 const INCREMENT = 'kv.increment("n")';
@@ -78,7 +79,7 @@ long.needs("POSIX").describe("the option shared", () => {
       await using second = await open(location);
       expect([await first.increment("n"), await second.increment("n")]).toEqual([1, 2]);
     }
-    expect(warn).not.toHaveBeenCalled();
+    expect(warningsOf(warn)).toEqual([]);
   });
 
   test("is refused for other services, and each kind of store refuses the other", async () => {
@@ -188,7 +189,10 @@ long.needs("POSIX").describe("the option shared", () => {
     await call(0);
     for (const leading of [0, 1, 3]) {
       sleeper.signal("SIGSTOP");
+      // A program relies on a head that it saw within the last second, and no real retention is that short.
+      const staleMs = performance.now() + 1100;
       await outlastRetention(site, writer);
+      await until(() => performance.now() > staleMs);
       sleeper.signal("SIGCONT");
       downloads = 0;
       let isDone = false;
