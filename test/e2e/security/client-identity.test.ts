@@ -8,6 +8,8 @@ import { startMember } from "../../support/reference-etcd.ts";
 import { until } from "../../support/until.ts";
 
 const LISTED_SITE = "https://listed.example";
+/** Other connection failures, such as those after a stall of this process, say nothing about the identity. */
+const REJECTION = /HTTP status 40[03]|server preface|ECONNRESET/;
 const APP = { user: "app", password: "secret" };
 const files = new CertificateDirectory();
 const auditPath = `${files.path}/audit.log`;
@@ -55,14 +57,14 @@ function send(url, init, { tls, origin }) {
   return fetch(url, { ...init, tls, headers: { ...init.headers, ...(origin && { origin }) } });
 }
 
-/** Makes a call as the first one of a new client. A client that cannot connect would retry, so it is closed. */
+/** Makes a call as the first one of a new client. A client that the member rejects would retry, so it is closed. */
 async function isServed(transport, { tls, origin, user, password }, call) {
   const kv = connect(member.url, {
     user,
     password,
     tls: transport === "gRPC" ? tls : undefined,
     fetch: transport === "gRPC" ? undefined : (url, init) => send(url, init, { tls, origin }),
-    onConnection: ({ type }) => type === "disconnected" && kv.close(),
+    onConnection: ({ reason }) => REJECTION.test(reason ?? "") && kv.close(),
   });
   return call(kv)
     .then(Boolean, () => false)
