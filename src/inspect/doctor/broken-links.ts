@@ -53,11 +53,9 @@ export function brokenLinkFindings(links: readonly BrokenLink[]): Finding[] {
   const suspects = links.some(hasFallenSilent)
     ? "If connections open and then fall silent, large packets may be dropped, so compare the MTU along the path."
     : "A firewall or a proxy may be resetting connections.";
-  const isSymptom = links.every(
-    ({ from, to, isHarmful }) => !isHarmful && (isStarved(from.report!) || isStarved(to.report!)),
-  );
+  const hasStarvedEnd = ({ from, to }: BrokenLink) => [from.report!, to.report!].some(isStarved);
   const remedy = `Check the network ${placeOf(links)}. ${suspects}`;
-  return [{ severity, what, remedy, isSymptom }];
+  return [{ severity, what, remedy, isSymptom: severity === "risk" && links.every(hasStarvedEnd) }];
 }
 
 /** Names the member that all of these links have in common, if there is exactly one. */
