@@ -80,3 +80,47 @@ test("a compaction of a full store of open waits for the end of a transfer", () 
   world.run(1000);
   expect(store.isCompacting()).toBe(false);
 });
+
+/** Sends a write to a full store, and lets a transfer hold back its compaction for over five seconds. */
+function writeDuringTransfer(historyBytes) {
+  const { world, store, storage } = startFull();
+  errorOf(world, world.put("old"));
+  const snapshot = storage.database.openSnapshot();
+  store.historyIndexBytes = () => historyBytes;
+  errorOf(world, send(world, "compact", { revision: store.revision() }));
+  const growing = world.put("new");
+  for (let count = 0; count < 55; count++) {
+    snapshot.reads++;
+    world.run(100);
+  }
+  expect(store.isCompacting()).toBe(true);
+  return { world, store, snapshot, growing };
+}
+
+test("a write that has waited for a long transfer also waits for the effect of the compaction", () => {
+  const { world, store, snapshot, growing } = writeDuringTransfer(10 << 20);
+  snapshot.close();
+  store.historyIndexBytes = () => 0;
+  world.run(500);
+  expect(growing.answered).toBe(false);
+  store.indexBytes = () => 0;
+  expect(errorOf(world, growing)).toBeNull();
+});
+
+test("a store that is full of data rejects a write before a long transfer ends", () => {
+  const { world, growing } = writeDuringTransfer(1 << 20);
+  expect(growing.answered).toBe(true);
+  expect(errorOf(world, growing).message).toContain("shares with its program");
+});
+
+test("a store that is full of data rejects a write although overwrites keep it compacting", () => {
+  const { world, store } = startFull();
+  store.historyIndexBytes = () => 1 << 20;
+  const growing = world.put("new");
+  for (let count = 0; count < 55; count++) {
+    world.put("old");
+    world.run(100);
+  }
+  expect(growing.answered).toBe(true);
+  expect(errorOf(world, growing).message).toContain("shares with its program");
+});
