@@ -16,8 +16,6 @@ import { assert } from "../../base/assert.ts";
 const PUT = "/etcdserverpb.KV/Put";
 const TXN = "/etcdserverpb.KV/Txn";
 
-export type MethodKind = "unary" | "serverStream" | "bidiStream";
-
 interface MethodBase {
   readonly path: string;
   readonly service: string;
