@@ -113,12 +113,12 @@ test("a store that is full of data rejects a write before a long transfer ends",
   expect(errorOf(world, growing).message).toContain("shares with its program");
 });
 
-test("a store that is full of data rejects a write although overwrites keep it compacting", () => {
+test.each([100, 2400])("overwrites every %i ms do not delay the rejection of new data", (ms) => {
   const { world, store } = startFull();
   store.historyIndexBytes = () => 1 << 20;
   const growing = world.put("new");
-  for (let count = 0; count < 55; count++) {
-    world.put("old");
+  for (let nowMs = 0; nowMs < 5500; nowMs += 100) {
+    if (nowMs % ms === 0) world.put("old");
     world.run(100);
   }
   expect(growing.answered).toBe(true);
