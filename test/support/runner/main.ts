@@ -3,8 +3,16 @@
 //   npm test -- [--phase=deterministic|processes] [--complete] [PATH]... [FLAG OF BUN TEST]...
 //
 // With --complete, all long tests and random cases run, and a skipped test fails the run unless the skip is intended.
+// If CAIRN_DURATIONS names a file, the duration of each test file is appended to it.
 
-import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import {
+  appendFileSync,
+  existsSync,
+  mkdtempSync,
+  readFileSync,
+  rmSync,
+  writeFileSync,
+} from "node:fs";
 import { availableParallelism, tmpdir } from "node:os";
 import { join } from "node:path";
 import { testShare } from "../../../src/io/testing/test-seed.ts";
@@ -13,7 +21,7 @@ import { TEST_MS } from "../limits.ts";
 import { repositoryDirectory } from "../reference.ts";
 import { keepLogs } from "./member-logs.ts";
 import { findTestFiles, PHASES } from "./phases.ts";
-import { parseReport, type TestResult } from "./report.ts";
+import { formatDurations, parseReport, type TestResult } from "./report.ts";
 import { summarize } from "./summary.ts";
 
 const args = process.argv.slice(2);
@@ -32,7 +40,8 @@ if (onlyPhase !== undefined && !PHASES.includes(onlyPhase)) {
 const results: TestResult[] = [];
 const scratch = mkdtempSync(join(tmpdir(), "cairn-tests-"));
 process.on("exit", () => rmSync(scratch, { recursive: true, force: true }));
-const env = { ...process.env, CAIRN_TEST_LOGS: join(scratch, "logs") };
+const { CAIRN_DURATIONS: durationsPath, ...inherited } = process.env;
+const env = { ...inherited, CAIRN_TEST_LOGS: join(scratch, "logs") };
 
 /** Returns whether the command succeeded. A failure also fails the whole run. */
 async function bun(...words: string[]): Promise<boolean> {
@@ -70,12 +79,14 @@ async function runFiles(phase: string, files: readonly string[]): Promise<void> 
     "--pass-with-no-tests",
     `--files-from=${list}`,
     `--timings=${timings}`,
+    "--update-timings",
     "--reporter=junit",
     "--reporter-junit-suites=flat",
     `--reporter-outfile=${report}`,
     ...bunFlags,
   );
   if (existsSync(report)) results.push(...parseReport(readFileSync(report, "utf8")));
+  if (durationsPath) appendFileSync(durationsPath, formatDurations(readFileSync(timings, "utf8")));
 }
 
 const [deterministic, processes] = PHASES.map((phase) =>

@@ -1,4 +1,4 @@
-// Reads the JUnit report of `bun test`.
+// Reads the JUnit report and the timings of `bun test`.
 
 export interface TestResult {
   readonly file: string;
@@ -21,4 +21,11 @@ export function parseReport(xml: string): TestResult[] {
     const outcome = hasFailed ? "failed" : body.includes("<skipped") ? "skipped" : "passed";
     return { file: attribute("file"), name: attribute("name"), outcome };
   });
+}
+
+/** Returns a line with the seconds of each file. Unlike the report, the timings include hooks and the loading of a file. */
+export function formatDurations(timings: string): string {
+  return Object.entries(JSON.parse(timings).files)
+    .map(([file, ms]) => `${(ms / 1000).toFixed(1).padStart(8)} s  ${file}\n`)
+    .join("");
 }
