@@ -5,6 +5,7 @@ import { join } from "node:path";
 import { parseArgs } from "node:util";
 import { AOT_DIRECTORY, buildAot, compileAot, RELEASE_CHECKS } from "../../build/aot.ts";
 import { referenceProgram, repositoryDirectory } from "../support/reference.ts";
+import { buildIfChanged } from "../support/runner/build.ts";
 
 const USAGE = `npm run test:aot -- [options] [STEP]...
 
@@ -64,7 +65,9 @@ const STEPS = {
     return run([bun, "test/support/runner/main.ts", "--phase=processes", ...selection]);
   },
   async mixed() {
-    await run([bun, "build/compile.ts"]);
+    await buildIfChanged(repositoryDirectory, () =>
+      run([bun, "build/compile.ts"]).then(() => true),
+    );
     await run([bun, "test/soak/upgrade.ts", "--from", join(repositoryDirectory, "dist", "cairn")]);
   },
   async traces() {

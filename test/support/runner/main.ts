@@ -1,4 +1,4 @@
-// `npm test`: builds the executable, and runs `bun test` once for each phase.
+// `npm test`: builds the executable if it has changed, and runs `bun test` once for each phase.
 //
 //   npm test -- [--phase=deterministic|processes] [--complete] [PATH]... [FLAG OF BUN TEST]...
 //
@@ -19,6 +19,7 @@ import { testShare } from "../../../src/io/testing/test-seed.ts";
 import { WORKERS_MAX } from "../cluster/ports.ts";
 import { TEST_MS } from "../limits.ts";
 import { repositoryDirectory } from "../reference.ts";
+import { buildIfChanged } from "./build.ts";
 import { keepLogs } from "./member-logs.ts";
 import { findTestFiles, PHASES } from "./phases.ts";
 import { formatDurations, parseReport, type TestResult } from "./report.ts";
@@ -92,7 +93,8 @@ async function runFiles(phase: string, files: readonly string[]): Promise<void> 
 const [deterministic, processes] = PHASES.map((phase) =>
   phase === (onlyPhase ?? phase) ? findTestFiles(repositoryDirectory, phase, filters) : [],
 );
-const isBuilt = processes.length > 0 && bun("build/compile.ts");
+const isBuilt =
+  processes.length > 0 && buildIfChanged(repositoryDirectory, () => bun("build/compile.ts"));
 if (deterministic.length > 0) await runFiles("deterministic", deterministic);
 if (await isBuilt) await runFiles("processes", processes);
 
