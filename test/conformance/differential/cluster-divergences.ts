@@ -8,7 +8,7 @@ export const clusterDivergences: readonly Divergence[] = [
     section: "running",
     topic: "`/readyz` while the disk hangs",
     etcd: "Does not detect the problem",
-    cairn: "The `disk` check [fails](../concepts/quorum.md#slow-disks-and-links)",
+    cairn: "The `disk` check [fails](../ARCHITECTURE.md#fitness)",
   },
   {
     id: "large-grant",
@@ -41,8 +41,8 @@ export const clusterDivergences: readonly Divergence[] = [
     topic: "Calls of the Go client to a member that cannot serve",
     etcd: "Wait or fail there",
     cairn:
-      "Are [delayed, and retried at the next endpoint](../concepts/quorum.md#a-member-that-cannot-keep-up), " +
-      "except for `RangeStream`. Each attempt counts toward `MaxUnaryRetries`",
+      "Are retried at the next endpoint after about a tenth of their deadline, which counts toward " +
+      "`MaxUnaryRetries`. `RangeStream`, and writes that require a leader or were already proposed, still fail",
   },
   {
     id: "read-leader-changed",
@@ -104,7 +104,8 @@ export const clusterDivergences: readonly Divergence[] = [
     topic: "A member behind NAT or a proxy",
     etcd: "Takes part if it can connect to its peers",
     cairn:
-      "Must also accept connections on its registered peer URL. A proxy must pass TCP or HTTP upgrades",
+      "Must also accept connections on its registered peer URL, as must a new self-managed member. " +
+      "A proxy must pass TCP or HTTP upgrades",
   },
   {
     id: "names-before-start",

@@ -137,7 +137,7 @@ export const divergences: readonly Divergence[] = [
     etcd: "Are accepted, and wait",
     cairn:
       "Are refused for 3 seconds, or with `--socket-reuse-port` until it is ready. Later ones wait for up to 10 seconds, " +
-      "but a member that is catching up [turns gRPC away](../concepts/quorum.md#a-member-that-cannot-keep-up)",
+      "but a member that is catching up turns gRPC away",
   },
   {
     id: "api-level",
