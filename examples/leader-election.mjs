@@ -8,7 +8,7 @@ const JOBS = 9;
 async function work(name) {
   const kv = member.connect();
   // Each round is a term as leader, which may end early. The others wait in `elect`.
-  for await (const term of kv.elect("scheduler", name, { ttl: "5s" })) {
+  for await (const term of kv.elect("elections/scheduler", name, { ttl: "5s" })) {
     const first = await nextJob(kv);
     if (first > JOBS) break; // Leaving the loop withdraws this candidate.
     const last = Math.min(first + 2, JOBS);

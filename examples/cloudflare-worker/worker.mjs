@@ -26,7 +26,7 @@ async function waitForVisits(wanted) {
 }
 
 async function runJob() {
-  const lock = await kv.lock("job", { signal: AbortSignal.timeout(30_000) });
+  const lock = await kv.lock("locks/job", { signal: AbortSignal.timeout(30_000) });
   try {
     await kv.put("last-job", new Date().toISOString());
     return "done";

@@ -67,11 +67,11 @@ test("one of five overlapping bookings succeeds, also after 200 earlier ones", a
 
 test("the lock program waits for the holder, gets a larger token, and releases the lock", async () => {
   await using kv = connect(url);
-  const held = await kv.lock("jobs/daily");
-  const contenders = kv.watch("jobs/daily/", { after: held.token });
+  const held = await kv.lock("locks/daily");
+  const contenders = kv.watch("locks/daily/", { after: held.token });
   const output = run(saveProgram("lock.mts"));
   const { value: queued } = await contenders.next();
   await held.release();
   expect(await output).toContain(`token ${queued!.entry.created}\nreleased the lock\n`);
-  expect(await kv.count("jobs/daily/")).toBe(0);
+  expect(await kv.count("locks/daily/")).toBe(0);
 });
