@@ -16,6 +16,7 @@ import {
   type UnaryCall,
   type WatchResponse,
 } from "../../api/index.ts";
+import { STEP_UNITS } from "../../base/budget.ts";
 import { utf8 } from "../../base/bytes.ts";
 import { MEMBER_ITSELF } from "../../state/auth/index.ts";
 import { CommandKind } from "../../state/machine/index.ts";
@@ -99,6 +100,22 @@ describe("an open watch sees no key that its user may not read (GHSA-xg4h)", () 
       expect(watch.take().map(textOf)).toEqual([ends ? DENIED : "1 events"]);
     });
   }
+
+  test("a stream with many watchers gets no event before their review has ended", () => {
+    const world = secured();
+    const root = { token: world.login("root", "secret") };
+    const watch = openWatch(world, world.login("ann", "word"));
+    // The review takes several turns, and reaches the watcher of a/last at its end.
+    for (let i = 0; i < STEP_UNITS; i++) watch.request({ create_request: { key: utf8(`a/${i}`) } });
+    watch.request({ create_request: { key: utf8("a/last") } });
+    world.run();
+    watch.take();
+    world.auth.userRevokeRole({ name: "ann", role: "writer" }, newTestCall<never>(root));
+    const put = putAsMember(world, "a/last");
+    world.run();
+    expect(put.response).not.toBeNull();
+    expect(new Set(watch.take().map(textOf))).toEqual(new Set([DENIED]));
+  });
 
   test("watches of nobody end when authentication is switched on", () => {
     const world = new AuthWorld().start() as AuthWorld;

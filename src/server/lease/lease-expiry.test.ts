@@ -68,6 +68,17 @@ test("LeaseExpiry leaves a renewed lease alone until its new time", () => {
   expect(revoked()).toEqual([1n]);
 });
 
+test("a revocation names the deadline that has passed, so that it spares a lease that was extended since", () => {
+  const { clock, lessor, proposer, expiry } = setup();
+  const startMs = clock.wallMs();
+  lessor.setTtl(1n, 2000, startMs);
+  expiry.wake();
+  clock.advance(6000);
+  expect(proposer.proposed).toMatchObject([
+    { kind: CommandKind.leaseRevoke, request: { ID: 1n, deadline_ms: startMs + 2000 } },
+  ]);
+});
+
 test("LeaseExpiry revokes a burst in bounded groups", () => {
   const { clock, proposer, expiry, grant, revoked } = setup();
   for (let id = 1n; id <= 1200n; id++) grant(id, 5);
