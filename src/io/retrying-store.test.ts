@@ -255,3 +255,32 @@ test.each([
   }
   expect(attempts).toEqual([false, true, isShared, false]);
 });
+
+test("a hedge that loses leaves a shared store its connections", async () => {
+  const attempts = [];
+  const send = (...args) => attempts.push(args.at(-1).needsNewConnection) && pause(clock, 2500);
+  const { store, settle, clock } = setUp({ readVersion: send });
+  for (let count = 0; count < 2; count++) await settle(store.readVersion("a", ""));
+  expect(attempts).toEqual([false, true, false, true]);
+});
+
+test("a freeze does not use up the time limit of a request", async () => {
+  const response = Promise.withResolvers();
+  const { store, clock } = setUp({ read: () => response.promise });
+  const result = store.read("a");
+  // A freeze delays all timers, and they fire before the response is read.
+  clock.stand(30_000);
+  clock.advance(0);
+  response.resolve(BYTES);
+  expect(await result).toBe(BYTES);
+});
+
+test("the error of a request is known while it is being retried", async () => {
+  const error = new ObjectStoreError("busy", { isTransient: true });
+  const { store, settle, clock } = setUp({ read: () => Promise.reject(error) });
+  const call = store.read("a").catch(() => {});
+  await settle(pause(clock, 3000));
+  expect(store.retriedError()).toBe(error);
+  await settle(call);
+  expect(store.retriedError()).toBeNull();
+});
