@@ -66,9 +66,42 @@ const MUTANTS = [
   ["7: a program stops if its state", LOG, "state !== last.state", "false"],
 ];
 
-export const sharingMutants = MUTANTS.map(([name, file, from, to], at) => ({
+const FALSE_CONDITIONS = [
+  ["8a: a condition", SEQUENCER, "if (!this.#log.hasReached(waiting.arrivedMs)) return false;", ""],
+  ["8b: a transaction", LOG, "hasDemand(this.#attempts.size === 0)", "hasDemand(true)"],
+  [
+    "8c: a condition",
+    SEQUENCER,
+    "return true;\n      }\n      if (!this.#log",
+    "continue; } if (!this.#log",
+  ],
+  ["8d: a condition", SEQUENCER, "isSettled && !isDue", "isSettled"],
+  ["8e: a repeated", SEQUENCER, " || command.idempotency !== null", ""],
+  [
+    "8e: another program's alarm",
+    SEQUENCER,
+    "alarmGate(alarms, command, request) !== null",
+    "false",
+  ],
+];
+
+const DEADLINES = [
+  ["9: a write whose request", SEQUENCER, "timeoutError(!isSent)", "timeoutError(true)"],
+  [
+    "9: a write that is reported",
+    SEQUENCER,
+    "this.#remove(waiting);\n      parts.queue.fail(id,",
+    "parts.queue.fail(id,",
+  ],
+];
+
+export const sharingMutants = [
+  ...MUTANTS.map((row) => ["invariants", ...row]),
+  ...FALSE_CONDITIONS.map((row) => ["false-conditions", ...row]),
+  ...DEADLINES.map((row) => ["deadlines", ...row]),
+].map(([suite, name, file, from, to], at) => ({
   number: at + 1,
   name: `${file} lacks ${from}`,
-  test: { file: "test/simulation/sharing/invariants.test.ts", name },
+  test: { file: `test/simulation/sharing/${suite}.test.ts`, name },
   edits: [{ file, from, to }],
 }));
