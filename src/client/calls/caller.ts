@@ -30,6 +30,7 @@ export interface Observed {
   isBeforeLogIn?: () => boolean;
   /** See `EmbeddedLink`. */
   takeoverEndMs?: (() => number) | undefined;
+  isSharedBucket?: (() => boolean) | undefined;
   noteMessage?: ((bytes: number) => number | undefined) | undefined;
 }
 

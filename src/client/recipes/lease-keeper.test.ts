@@ -155,3 +155,17 @@ test("a lease that is gone is an error when renewed once", async () => {
   client.close();
   member.stop();
 });
+
+test("a delayed first renewal comes on time, and its silence ends the lease early enough", async () => {
+  const [clock, ttls] = [new SimClock(), [30]];
+  let isOver = false;
+  const listener = { onRenewed() {}, onEnd: () => (isOver = true) };
+  keepLeaseAlive(answering(clock, ttls), 7n, listener, { lifeMs: 29_000, firstRenewalMs: 9000 });
+  await Promise.resolve();
+  clock.advance(8999);
+  expect(ttls).toEqual([30]);
+  clock.advance(1);
+  expect(ttls).toEqual([]);
+  clock.advance(29_000);
+  expect(isOver).toBe(true);
+});

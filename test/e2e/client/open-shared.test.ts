@@ -163,6 +163,34 @@ long.needs("POSIX").describe("the option shared", () => {
     expect([await first.run(write), await second.run(write)]).toEqual([false, true]);
   });
 
+  test("a lock costs three commits, and a false condition none", async () => {
+    await using site = new SharedSite(project);
+    const program = await site.start();
+    await put(program, "a", "1");
+    let commits = 0;
+    site.bucket.onRequest = (kind, { headers }) => {
+      if (kind === "PUT" && headers.has("if-match")) commits++;
+    };
+    await program.run('(await kv.lock("job", { ttl: "1h" })).release()');
+    expect(commits).toBe(3);
+    const create = 'kv.if(kv.version("a").is(0), (t) => t.put("a", "2", { ttl: "1h" }))';
+    expect((await program.run(create)).succeeded).toBe(false);
+    expect(commits).toBe(3);
+  });
+
+  test("a throttled write fails with its cause, and ctl prints it", async () => {
+    await using site = new SharedSite(project);
+    const program = await site.start();
+    await put(program, "a", "1", { ttl: "1h" });
+    const slowDown = () => new Response("<Error><Code>SlowDown</Code></Error>", { status: 503 });
+    site.bucket.onRequest = slowDown;
+    const { error, mayHaveHappened } = await program.attempt('kv.put("a", "2", { timeout: "9s" })');
+    expect([error, mayHaveHappened]).toEqual([expect.stringContaining("SlowDown"), false]);
+    site.bucket.onRequest = (kind) => (kind === "PUT" ? slowDown() : null);
+    const { stderr } = await site.attempt("ctl", `--endpoints=${site.location}`, "put", "a", "3");
+    expect(stderr).toMatch(/^Warning: .*SlowDown/);
+  });
+
   test("no call fails across a new download", async () => {
     await using site = new SharedSite(project);
     const [writer, sleeper] = await Promise.all([
