@@ -50,12 +50,15 @@ async function measure(project, name, load) {
     }
   };
   await Promise.all(programs.map(repeat));
+  report(name, { times, errors, requests, elapsedMs: elapsedMs() });
+}
 
+export function report(name, { times, errors, requests, elapsedMs }) {
   times.sort((one, other) => one - other);
   const [median, p99] = [0.5, 0.99].map((part) =>
     times[Math.floor(times.length * part)]?.toFixed(1),
   );
-  const rate = ((times.length * 1000) / elapsedMs()).toFixed(1);
+  const rate = ((times.length * 1000) / elapsedMs).toFixed(1);
   const perCall = (kind) => (requests[kind] ?? 0) / times.length;
   const counts = Object.keys(PRICES).map((kind) => `${perCall(kind).toFixed(2)} ${kind}`);
   const dollars = Object.keys(PRICES).reduce((sum, kind) => sum + perCall(kind) * PRICES[kind], 0);

@@ -1,6 +1,7 @@
 /**
- * `npm run bench:open -- [directory | bucket | paced [SECONDS]]` runs the first two parts by default. "directory" measures
- * a Node script that opens 1,000 keys and reads one, until its exit. "paced" takes ten minutes by default.
+ * `npm run bench:open -- [directory | bucket | starts | paced [SECONDS] | arrivals [SECONDS [webhook | put | lock]]]`
+ * runs the first two parts by default. "directory" measures a Node script that opens 1,000 keys and reads one, until its
+ * exit. "paced" and each workload of "arrivals" take ten minutes by default.
  */
 import assert from "node:assert/strict";
 import { rmSync } from "node:fs";
@@ -9,13 +10,20 @@ import { open } from "../../src/client/embed/main.ts";
 import { until } from "../support/until.ts";
 import { createProject, membersOf, startProgram } from "../support/user-project.ts";
 import { measureBuckets, measurePaced } from "./open-bucket.ts";
+import { measureArrivals, measureStarts } from "./shared-arrivals.ts";
 
 const RUNS = 11;
-const PARTS = { directory: measureDirectory, bucket: measureBuckets, paced: measurePaced };
-const [part, seconds = 600] = process.argv.slice(2);
+const PARTS = {
+  directory: measureDirectory,
+  bucket: measureBuckets,
+  paced: measurePaced,
+  arrivals: measureArrivals,
+  starts: measureStarts,
+};
+const [part, seconds = 600, workload] = process.argv.slice(2);
 assert(
   part === undefined || (part in PARTS && seconds > 0),
-  "expected directory, bucket or paced [SECONDS]",
+  "expected directory, bucket, starts, paced [SECONDS] or arrivals [SECONDS [WORKLOAD]]",
 );
 const project = await createProject();
 const store = join(project, "store");
@@ -50,7 +58,7 @@ async function measureDirectory() {
 
 try {
   for (const name of part ? [part] : ["directory", "bucket"])
-    await PARTS[name](project, Number(seconds));
+    await PARTS[name](project, Number(seconds), workload);
 } finally {
   rmSync(project, { recursive: true });
 }

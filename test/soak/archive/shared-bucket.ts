@@ -1,6 +1,7 @@
 // Six programs with default options and unequal memory share a bucket on MinIO, while they are frozen and killed.
 // Their calls must be linearizable, and the bucket must stay bounded. It uses the executable of `npm run build`:
-//   bun test/soak/archive/shared-bucket.ts MINUTES
+//   bun test/soak/archive/shared-bucket.ts MINUTES [PROJECT]
+// PROJECT is a directory in which another release of cairn-kv is installed. Half of the programs then use that one.
 import "../../support/no-metadata-services.ts";
 import assert from "node:assert/strict";
 import { rmSync } from "node:fs";
@@ -30,6 +31,7 @@ const BEYOND_RETENTION = "freezes beyond the retention";
 const minutes = Number(process.argv[2] ?? 2);
 assert(minutes > 0, "the argument must be a number of minutes");
 const project = await createProject();
+const projects = [project, ...process.argv.slice(3, 4)];
 const server = await startS3("minio");
 const archive = new ArchiveFiles(
   openStore(LOCATION, server.environment),
@@ -50,7 +52,7 @@ function count(name) {
 
 async function withProgram(megabytes, use) {
   const env = { ...server.environment, AWS_LAMBDA_FUNCTION_MEMORY_SIZE: String(megabytes) };
-  using program = new DrivenProgram(project, env);
+  using program = new DrivenProgram(random.pick(projects), env);
   programs.add(program);
   await use(await program.open(LOCATION, { shared: true }));
   programs.delete(program);

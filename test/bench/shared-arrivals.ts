@@ -1,0 +1,110 @@
+/**
+ * The parts of `bench:open` that use a shared store as a platform for functions does. Calls arrive at random, each one
+ * gets an idle instance or starts a new one, and instances are frozen between their calls.
+ */
+import { execFileSync } from "node:child_process";
+import { copyFileSync, readFileSync } from "node:fs";
+import { SeededRandom } from "../../src/io/testing/seeded-random.ts";
+import { testSeed } from "../../src/io/testing/test-seed.ts";
+import { SharedSite } from "../e2e/client/shared-site.ts";
+import { DrivenProgram } from "../support/driven-program.ts";
+import { repositoryDirectory } from "../support/reference.ts";
+import { report } from "./open-bucket.ts";
+
+const INSTANCES_MAX = 24;
+const KV = '(globalThis.kv ??= await open(process.env.STORE, { shared: true, timeout: "25s" }))';
+/** Each workload has its calls per second, and the code of a call. */
+const WORKLOADS = {
+  webhook: [3, (id) => `handler({ body: '{ "id": "${id}", "amount": 1 }' })`],
+  put: [5, (id) => `${KV}.put("${id}", "value")`],
+  lock: [1, (id) => `(await ${KV}.lock("${id}")).release()`],
+};
+
+/** Returns the IDs of a program's process and of its member. */
+async function processesOf(program) {
+  const pid = await program.run("process.pid");
+  return [pid, Number(execFileSync("pgrep", ["-P", String(pid)], { encoding: "utf8" }))];
+}
+
+function startInstance(project, site) {
+  return new DrivenProgram(project, { ...site.bucket.environment, STORE: site.location });
+}
+
+export async function measureArrivals(project, seconds, only) {
+  copyFileSync(`${repositoryDirectory}/examples/webhook.mjs`, `${project}/webhook.mjs`);
+  for (const name of only === undefined ? Object.keys(WORKLOADS) : [only])
+    await measureWorkload(project, name, seconds);
+}
+
+async function measureWorkload(project, name, seconds) {
+  const [rate, codeOf] = WORKLOADS[name];
+  await using site = new SharedSite(project);
+  using running = new DisposableStack();
+  const [idle, calls, times, errors, requests] = [[], [], [], [], {}];
+  let instanceCount = 0;
+  const invoke = async () => {
+    const startMs = performance.now();
+    let instance = idle.pop();
+    if (instance === undefined) {
+      if (instanceCount === INSTANCES_MAX) return errors.push("no instance was free");
+      instanceCount++;
+      instance = { program: running.use(startInstance(project, site)), pids: [] };
+      await instance.program.run(
+        `{ Object.assign(globalThis, await import("${project}/webhook.mjs")); }`,
+      );
+    }
+    for (const pid of instance.pids) process.kill(pid, "SIGCONT");
+    const { error } = await instance.program.attempt(`void (await ${codeOf(crypto.randomUUID())})`);
+    if (error === undefined) times.push(performance.now() - startMs);
+    else errors.push(error);
+    if (instance.pids.length === 0) instance.pids = await processesOf(instance.program);
+    for (const pid of instance.pids) process.kill(pid, "SIGSTOP");
+    idle.push(instance);
+  };
+  await invoke();
+  times.length = 0;
+  site.bucket.onRequest = (kind) => {
+    requests[kind] = (requests[kind] ?? 0) + 1;
+    return Bun.sleep(kind === "PUT" ? 60 : 25);
+  };
+  const random = new SeededRandom(testSeed);
+  const nextGapMs = () => (-Math.log(1 - random.next()) * 1000) / rate;
+  const startMs = performance.now();
+  for (let atMs = 0; atMs < seconds * 1000; atMs += nextGapMs()) {
+    await Bun.sleep(Math.max(0, startMs + atMs - performance.now()));
+    calls.push(invoke());
+  }
+  await Promise.all(calls);
+  const elapsedMs = performance.now() - startMs;
+  report(`${name}, ${instanceCount} instances`, { times, errors, requests, elapsedMs });
+  if (name !== "webhook") return;
+  const total = Number(await site.ctl("get", "total", "--print-value-only"));
+  console.log(`  the total is ${total}, and should be ${times.length + 1}`);
+  if (total !== times.length + 1) process.exitCode = 1;
+}
+
+/** Measures the first call of a new program while the example's records fill a store. It needs Linux. */
+export async function measureStarts(project) {
+  await using site = new SharedSite(project);
+  const writer = await site.start();
+  const fill = `{
+    const put = () => kv.put("seen/" + crypto.randomUUID().slice(0, 28), "", { ttl: "6h" });
+    for (let count = 0; count < 100; count++) await Promise.all(Array.from({ length: 100 }, put));
+  }`;
+  for (let keys = 0, error; error === undefined; keys += 10_000) {
+    await writer.run('kv.get("a")');
+    await site.ctl("defrag");
+    using program = startInstance(project, site);
+    await program.run(`${KV}.get("a")`);
+    const pids = await processesOf(program);
+    const sum = (file, pattern) =>
+      pids
+        .flatMap((pid) => pattern.exec(readFileSync(`/proc/${pid}/${file}`, "utf8")).slice(1))
+        .reduce((total, each) => total + Number(each), 0);
+    const cpuMs = 10 * sum("stat", /\) (?:\S+ ){11}(\d+) (\d+)/);
+    const megabytes = Math.round(sum("status", /RssAnon:\s+(\d+)/) / 1024);
+    console.log(`a start with ${keys} keys: ${cpuMs} ms of CPU time, ${megabytes} MiB`);
+    ({ error } = await writer.attempt(fill));
+    if (error !== undefined) console.log(`with ${await writer.run('kv.count("")')} keys: ${error}`);
+  }
+}
