@@ -21,7 +21,16 @@ type Validation<Output> =
   | { readonly value: Output; readonly issues?: undefined }
   | { readonly issues: readonly SchemaIssue[] };
 
+interface ZodPayload {
+  readonly value: unknown;
+  readonly issues: readonly unknown[];
+}
+
 interface ZodSchema<Output> {
+  /** Present since zod 4. */
+  readonly _zod?: {
+    run?(payload: ZodPayload, context: { async: true }): ZodPayload | Promise<ZodPayload>;
+  };
   safeParseAsync(
     value: unknown,
   ): Promise<{ data: Output; error?: { issues: readonly SchemaIssue[] } }>;
@@ -47,6 +56,25 @@ export async function parseAsync<Output>(
   return outputOf(await validate(schema, text, true), subject);
 }
 
+/** Returns `result` if the text matches the schema. It waits only if the schema does. */
+export function ifValid<Result>(
+  schema: Schema,
+  text: string,
+  result: Result,
+): Result | Promise<Result> {
+  return andThen(validate(schema, text, true), (validation) => {
+    outputOf(validation, "the value");
+    return result;
+  });
+}
+
+function andThen<Input extends object, Output>(
+  input: Input | Promise<Input>,
+  next: (input: Input) => Output | Promise<Output>,
+): Output | Promise<Output> {
+  return "then" in input ? Promise.resolve(input).then(next) : next(input);
+}
+
 function validate<Output>(
   schema: Schema<Output>,
   text: string,
@@ -65,7 +93,14 @@ function validate<Output>(
   // zod's standard function first tries without waiting, and leaves the rejection of a refinement unhandled.
   const zod = schema as Partial<ZodSchema<Output>>;
   if (!mayWait || typeof zod.safeParseAsync !== "function") return standard.validate(value);
-  return zod.safeParseAsync(value).then(({ data, error }) => error ?? { value: data });
+  const parse = (): Promise<Validation<Output>> =>
+    zod.safeParseAsync!(JSON.parse(text)).then(({ data, error }) => error ?? { value: data });
+  // Unlike safeParseAsync, this function waits only if it must. Its issues have no messages yet.
+  const run = zod._zod?.run?.({ value, issues: [] }, { async: true });
+  if (run === undefined) return parse();
+  return andThen(run, (each) =>
+    each.issues.length > 0 ? parse() : { value: each.value as Output },
+  );
 }
 
 const ISSUES_IN_MESSAGE_MAX = 3;

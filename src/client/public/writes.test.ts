@@ -195,6 +195,16 @@ test("put waits for an asynchronous schema, and a transaction rejects it", async
   expect(seen).toMatchObject([{ key: utf8("a"), value: utf8("1") }]);
 });
 
+test.each([
+  ["zod", z.object({ n: z.number().transform(String) })],
+  ["another library", { "~standard": { version: 1, validate: (value) => ({ value }) } }],
+])("a later call does not overtake a put with a synchronous schema of %s", async (_, schema) => {
+  const { kv, names } = await scripted();
+  await kv.get("a");
+  await Promise.all([kv.put("a", { json: { n: 1 }, schema }), kv.delete("a")]);
+  expect(names()).toBe("Range Put DeleteRange");
+});
+
 test("a transaction whose response failed is committed only if the branch is known", async () => {
   const Txn = [fail(15, `${APPLIED} (the transaction ran its success branch)`), fail(11, APPLIED)];
   const { kv, names } = await scripted({ Txn });
