@@ -111,6 +111,9 @@ long.describe("cairn-kv/client over fetch", () => {
         const calls = "reads, writes and transactions";
         const together = [calls, calls, "a short lease is renewed"].map(runtime.run);
         expect(await Promise.all(together)).toEqual(["ok", "ok", "ok"]);
+        expect(await runtime.run("keys with parts are loaded in batches")).toBe("ok");
+        const rivals = Array(12).fill("a transaction takes turns with those of other requests");
+        expect(await Promise.all(rivals.map(runtime.run))).toEqual(Array(12).fill("ok"));
         expect(await runtime.run("a watch, a lease and a lock survive faults")).toBe("ok");
       },
     );

@@ -202,6 +202,26 @@ const scenarios: Readonly<Record<string, (kv: Kv) => Promise<void>>> = {
     assert((await failure(one)) instanceof ConflictError);
   },
 
+  async "keys have parts, and putMany loads them"(kv) {
+    const numbers = Array.from({ length: 300 }, (_, n) => n - 150);
+    const order = (user: string, n: number) => ["users", user, "orders", n];
+    const value = "v".repeat(20_000);
+    assert.equal(await kv.putMany(numbers.toReversed().map((n) => [order("ann", n), value])), 300);
+    const changes = kv.watch(["users", "ann/orders"], { snapshot: true });
+    await kv.putMany([
+      [order("ann/orders", 1), "", { ttl: "1h" }],
+      [order("anna", 1), ""],
+    ]);
+    assert.deepEqual((await changes.next()).value!.entry.parts, order("ann/orders", 1));
+    const listed: unknown[] = [];
+    const options = { keysOnly: true, end: order("ann", 149) };
+    for await (const { parts } of kv.list(["users", "ann"], options)) listed.push(parts[3]);
+    assert.deepEqual(listed, numbers.slice(0, -1));
+    await kv.lock(["locks", "a"]);
+    assert.notEqual(await kv.tryLock(["locks", "a/b"]), null);
+    assert.deepEqual([await kv.deleteAll(["users", "ann"]), await kv.count(["users"])], [300, 2]);
+  },
+
   async "keys with a TTL expire, and failed puts leave no lease"(kv) {
     const leases = async () => (await kv.etcd.leaseLeases()).leases.map(({ ID }) => ID);
     const { revision } = await kv.put("a", "1", { ttl: "2s", ifRevision: 0 });
