@@ -12,10 +12,10 @@ export async function handler(event) {
   kv ??= await open(process.env.STORE, { shared: true, history: "1h", timeout: "25s" });
   // The effect commits together with the record of the delivery, so a crash cannot separate them.
   const isNew = await kv.transaction(async (t) => {
-    const [seen, total] = await Promise.all([t.get(`seen/${id}`), t.get("total")]);
+    const [seen, total] = await Promise.all([t.get(["seen", id]), t.get("total")]);
     if (seen) return false;
     // The TTL must outlast the sender's retries. A store holds about 90,000 records, so 6 h suit three webhooks a second.
-    t.put(`seen/${id}`, "", { ttl: "6h" });
+    t.put(["seen", id], "", { ttl: "6h" });
     // All webhooks conflict on this key, which limits their rate.
     t.put("total", { json: (total?.json() ?? 0) + amount });
     return true;

@@ -15,8 +15,8 @@ export class RateLimitStore {
   }
 
   async increment(key) {
-    const count = await this.#counters.increment(key, 1, { ttl: this.#ttl });
-    const entry = await this.#counters.get(key);
+    const count = await this.#counters.increment([key], 1, { ttl: this.#ttl });
+    const entry = await this.#counters.get([key]);
     // A late decrement starts the next window below zero, but the limiter requires a positive count.
     return {
       totalHits: Math.max(1, count),
@@ -26,10 +26,10 @@ export class RateLimitStore {
 
   /** If the window has just ended, this call creates the counter, which would never expire without the TTL. */
   async decrement(key) {
-    await this.#counters.increment(key, -1, { ttl: this.#ttl });
+    await this.#counters.increment([key], -1, { ttl: this.#ttl });
   }
 
   async resetKey(key) {
-    await this.#counters.delete(key);
+    await this.#counters.delete([key]);
   }
 }

@@ -12,22 +12,22 @@ export class SessionStore extends session.Store {
 
   get(id, callback) {
     settle(
-      this.#sessions.get(id).then((entry) => entry?.json() ?? null),
+      this.#sessions.get([id]).then((entry) => entry?.json() ?? null),
       callback,
     );
   }
 
   set(id, data, callback) {
-    settle(this.#sessions.put(id, { json: data }, { ttl: ttlOf(data) }), callback);
+    settle(this.#sessions.put([id], { json: data }, { ttl: ttlOf(data) }), callback);
   }
 
   /** Moves only the deadline, so it neither overwrites a concurrent change nor brings back a session that has ended. */
   touch(id, data, callback) {
-    settle(this.#sessions.refresh(id, { ttl: ttlOf(data) }), callback);
+    settle(this.#sessions.refresh([id], { ttl: ttlOf(data) }), callback);
   }
 
   destroy(id, callback) {
-    settle(this.#sessions.delete(id), callback);
+    settle(this.#sessions.delete([id]), callback);
   }
 }
 

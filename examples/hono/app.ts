@@ -14,7 +14,7 @@ const app = new Hono();
 // A real application checks a password here, and sets `secure` on the cookie.
 app.post("/login/:user", async (c) => {
   const id = crypto.randomUUID();
-  await sessions.put(id, { json: { user: c.req.param("user") } }, { ttl: "30m" });
+  await sessions.put([id], { json: { user: c.req.param("user") } }, { ttl: "30m" });
   setCookie(c, "session", id, { httpOnly: true, sameSite: "Lax" });
   return c.body(null, 204);
 });
@@ -22,13 +22,13 @@ app.post("/login/:user", async (c) => {
 app.get("/", async (c) => {
   const id = getCookie(c, "session");
   // Each request gives the session another 30 minutes.
-  const session = id ? (await sessions.refresh(id))?.json<Session>() : undefined;
+  const session = id ? (await sessions.refresh([id]))?.json<Session>() : undefined;
   return session ? c.text(`Hello, ${session.user}\n`) : c.text("Please log in\n", 401);
 });
 
 app.post("/logout", async (c) => {
   const id = deleteCookie(c, "session");
-  if (id) await sessions.delete(id);
+  if (id) await sessions.delete([id]);
   return c.body(null, 204);
 });
 
