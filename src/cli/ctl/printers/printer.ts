@@ -64,6 +64,8 @@ export interface Result {
 
 export interface Printer {
   range(response: RangeResponse, valuesOnly: boolean): Printed;
+  /** Returns the text of `range` in pieces, if it can be several times as large as the data. */
+  rangePieces?(response: RangeResponse): Iterable<string>;
   put(response: PutResponse): Printed;
   del(response: DeleteRangeResponse): Printed;
   txn(response: TxnResponse): Printed;
