@@ -28,12 +28,20 @@ export const GrpcCode = {
 /** Names of the codes in metrics and logs. */
 export const GRPC_CODE_NAMES: readonly string[] = Object.keys(GrpcCode);
 
+/** A limit of the member, in words for its operator. */
+export interface Limit {
+  readonly cause: string;
+  readonly remedy: string;
+}
+
 /** Expected failure for the client. It is a value without a stack. */
 export class EtcdError {
   readonly code: number;
   readonly message: string;
   /** Time after which the client should try again; 0 if unknown. */
   readonly retryMs: number;
+  /** The limit that caused the error. It is logged, and never sent. */
+  declare readonly limit?: Limit | undefined;
   constructor(code: number, message: string, retryMs = 0) {
     this.code = code;
     this.message = message;
@@ -109,21 +117,6 @@ export const errTooManyLearners = new EtcdError(
 export const errClusterIDMismatch = new EtcdError(9, "etcdserver: cluster ID mismatch");
 export const errRequestTooLarge = new EtcdError(3, "etcdserver: request is too large");
 export const errRequestTooManyRequests = new EtcdError(2, "etcdserver: too many requests");
-/**
- * The member has no memory for the request. etcd's clients know by this text that they ask for too
- * much.
- */
-export const errMemoryLimit = new EtcdError(8, errRequestTooManyRequests.message, 1000);
-/**
- * The member rejects all writes for lack of memory. The text begins like that of `errMemoryLimit`,
- * for clients that search for it, but a retry alone may never succeed.
- */
-export const errMemoryFull = new EtcdError(
-  errMemoryLimit.code,
-  `${errMemoryLimit.message}: the member has reached its memory limit; ` +
-    "delete keys and compact, or raise --memory-limit",
-  errMemoryLimit.retryMs,
-);
 /** Beginning of the error for a response that exceeds a limit, however much memory is free. */
 export const RESPONSE_TOO_LARGE = "etcdserver: response is larger than";
 export const errRootUserNotExist = new EtcdError(9, "etcdserver: root user does not exist");

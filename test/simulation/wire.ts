@@ -258,7 +258,6 @@ const REFUSALS = new Set<EtcdError>([
   errNoLeader,
   errNoSpace,
   errLeaseProvided,
-  errRequestTooManyRequests,
   errNotSupportedForLearner,
   errUserEmpty,
   errInvalidAuthToken,
@@ -272,5 +271,6 @@ export function outcomeOfError(error: EtcdError, returnTime: number): Outcome<Kv
   if (known !== undefined) {
     return { kind: "ok", output: { kind: "error", error: known }, returnTime };
   }
-  return REFUSALS.has(error) ? { kind: "failed" } : { kind: "unknown" };
+  const isOverload = error.message === errRequestTooManyRequests.message;
+  return REFUSALS.has(error) || isOverload ? { kind: "failed" } : { kind: "unknown" };
 }

@@ -1,8 +1,9 @@
 import { expect, test } from "bun:test";
 import { budget, STEP_UNITS } from "../../base/budget.ts";
 import { longestStep } from "../../io/testing/with-budget.ts";
-import { errMemoryLimit, errRequestTooLarge, errTooManyOps, errUserEmpty } from "../errors.ts";
+import { errRequestTooLarge, errTooManyOps, errUserEmpty } from "../errors.ts";
 import { METHODS } from "../generated/methods.ts";
+import { errUnfinishedRequests } from "../limit-errors.ts";
 import { ProtoWriter } from "../protobuf/writer.ts";
 import { OPEN_POLICY, RequestMeter, type RequestPolicy } from "../request-meter.ts";
 import { decodeJsonNow, openMeter } from "../testing/decode-now.ts";
@@ -207,7 +208,7 @@ test("large requests are rejected by their counts, their caller or their memory"
   expect(outcome("TxnRequest", nested(64), {})).toHaveProperty("success.length", 64);
   const anonymous = { refuseAnonymous: () => errUserEmpty };
   expect(outcome("TxnRequest", nested(64).slice(0, -2), anonymous)).toBe(errUserEmpty);
-  expect(outcome("TxnRequest", nested(64), {}, false)).toBe(errMemoryLimit);
+  expect(outcome("TxnRequest", nested(64), {}, false)).toBe(errUnfinishedRequests);
   const urls = `{"peerURLs":[${listOf('""', 2000)}]}`;
   expect(outcome("MemberAddRequest", urls, {})).toBe(errRequestTooLarge);
   // A small request is left to its service, which has etcd's order of errors.

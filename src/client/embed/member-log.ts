@@ -31,6 +31,11 @@ const OMITTED: readonly string[] = [
   "request stats",
   "waiting for ReadIndex response took too long",
   // These reach the program as errors, or through `onReplaced`.
+  "invalid authentication was requested",
+  "invalid auth token",
+  "failed to apply request",
+  "denied a read request",
+  "rejected a request because of a limit",
   "failed to start etcd",
   "failed to verify flags",
   "discovery failed",

@@ -7,7 +7,7 @@ import {
   countFields,
   decodeInSteps,
   EtcdError,
-  errMemoryLimit,
+  errUnfinishedRequests,
   FIELD_UNITS,
   GrpcCode,
   RequestMeter,
@@ -87,7 +87,7 @@ export class DeferredRequest {
     if (this.#isCompressed) {
       bytes = inflated(bytes, options);
       this.byteCount = bytes.length;
-      if (!reserve(bytes.length)) throw errMemoryLimit;
+      if (!reserve(bytes.length)) throw errUnfinishedRequests;
       if (budget.isSpent()) yield;
     }
     if (admitsDecode(method, bytes, 0, bytes.length, options.background)) {

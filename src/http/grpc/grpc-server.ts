@@ -4,8 +4,9 @@
  */
 import {
   type CallTracer,
-  errMemoryLimit,
+  errUnreadResponses,
   OPEN_POLICY,
+  type RejectionObserver,
   type RequestPolicy,
   type SlowCallObserver,
 } from "../../api/index.ts";
@@ -37,6 +38,7 @@ export interface GrpcServerOptions {
   readonly onHandled?: (method: GrpcMethod, code: number, seconds: number) => void;
   readonly tracer?: CallTracer | null;
   readonly slowCalls?: SlowCallObserver;
+  readonly rejections?: RejectionObserver;
 }
 
 const DEFAULT_MESSAGE_BYTES_MAX = 2_097_152;
@@ -54,6 +56,7 @@ export class GrpcServer implements CallServer {
   readonly onHandled: ((method: GrpcMethod, code: number, seconds: number) => void) | null;
   readonly tracer: CallTracer | null;
   readonly slowCalls: SlowCallObserver | null;
+  readonly rejections: RejectionObserver | null;
   readonly #clock: Clock;
   readonly #table: MethodTable;
   readonly #partialBytesMax: number;
@@ -73,6 +76,7 @@ export class GrpcServer implements CallServer {
     this.onHandled = options.onHandled ?? null;
     this.tracer = options.tracer ?? null;
     this.slowCalls = options.slowCalls ?? null;
+    this.rejections = options.rejections ?? null;
   }
 
   get messageBytesMax(): number {
@@ -105,7 +109,8 @@ export class GrpcServer implements CallServer {
       return;
     }
     if (!stream.connection.answers.allows(0)) {
-      const { code, message } = errMemoryLimit;
+      this.rejections?.note(plan.entry.method.path, plan.context, errUnreadResponses);
+      const { code, message } = errUnreadResponses;
       stream.sendHeaders(trailersOnly(200, plan.contentType, code, message), true);
       return;
     }

@@ -46,6 +46,8 @@ export class StreamServerCall
   #isSuspended = false;
   #started = false;
   #chunkEnded = false;
+  /** The request of a RangeStream, for the log of denials. Its service copies the keys in place before it waits. */
+  #range: unknown = null;
 
   constructor(stream: Http2Stream, plan: CallPlan, server: CallServer, peer: GrpcPeer) {
     this.#core = new CallCore(stream, plan, server, peer);
@@ -125,7 +127,7 @@ export class StreamServerCall
   fail(error: EtcdError): void {
     const core = this.#core;
     if (core.ended) assert(core.aborted, "stream call ended twice");
-    else core.endWithError(error);
+    else core.endWithError(error, this.#range);
   }
 
   onAbort(listener: () => void): void {
@@ -305,6 +307,7 @@ export class StreamServerCall
     const request = this.#waiting[0];
     this.#waiting = [];
     if (!core.start()) return;
+    if (method.path === "/etcdserverpb.KV/RangeStream") this.#range = request;
     if (method.kind === "serverStream") {
       method.handler(request as never, this as StreamCall<never>);
     }

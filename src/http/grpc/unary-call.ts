@@ -75,7 +75,7 @@ export class UnaryServerCall implements UnaryCall<unknown>, StreamConsumer, Mess
     const core = this.#core;
     this.#takeObserver()?.failed(this, this.#observerNote, error);
     if (core.ended) assert(core.aborted, "unary call answered twice");
-    else core.endWithError(error);
+    else core.endWithError(error, this.keptRequest ?? this.#request);
     this.#lookAtTime(null, 0, error.message);
     this.keptRequest = null;
   }

@@ -2,6 +2,7 @@ import { expect, test } from "bun:test";
 import fc from "fast-check";
 import { frame, POST, TestPeer, uint32 } from "../../../test/support/http2-peer.ts";
 import type { Clock } from "../../io/index.ts";
+import { SimClock } from "../../io/testing/sim-clock.ts";
 import { runs } from "../../io/testing/test-seed.ts";
 import { type ByteAccount, ByteBudget } from "./byte-budget.ts";
 import type { Http2Stream } from "./stream.ts";
@@ -157,4 +158,28 @@ test("whatever happens to streams, the account is what waits, and nothing once t
     }),
     { numRuns: runs(200) },
   );
+});
+
+test("a slow reader may use the free memory, and is closed only once that has shrunk", () => {
+  const clock = new SimClock();
+  const budget = new ByteBudget(64 * MEBI);
+  let freeBytes = 250 * MEBI;
+  budget.freeBytes = () => freeBytes;
+  budget.reviewBy(clock);
+  const closed = [];
+  const slow = holder(budget, 80 * MEBI, closed);
+  clock.advance(60_000);
+  expect([slow.allows(0), budget.open().allows(MEBI), budget.isFull]).toEqual([true, true, false]);
+  expect(closed).toEqual([]);
+  freeBytes = 100 * MEBI;
+  expect([slow.allows(0), budget.open().allows(MEBI)]).toEqual([false, true]);
+  clock.advance(1000);
+  expect(closed).toEqual([slow]);
+});
+
+test("the budget keeps its share when no memory is free", () => {
+  const budget = new ByteBudget(64 * MEBI);
+  budget.freeBytes = () => -MEBI;
+  holder(budget, 40 * MEBI);
+  expect(budget.bytesMax).toBe(64 * MEBI);
 });

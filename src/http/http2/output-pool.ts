@@ -6,7 +6,7 @@
  * When many connections write in one turn, as in the fan-out of a watch event, those beyond the
  * pooled buffers start with a small one, which grows if it has to.
  */
-import type { ProtoWriter } from "../../api/index.ts";
+import { errUnreadResponses, type ProtoWriter, type RejectionObserver } from "../../api/index.ts";
 import { ByteBudget } from "./byte-budget.ts";
 
 const SMALL_BUFFER_BYTES = 1024;
@@ -23,6 +23,7 @@ const NOTHING = new Uint8Array(1);
 export class OutputPool {
   readonly answers: ByteBudget;
   readonly requests: ByteBudget;
+  rejections: RejectionObserver | null = null;
   readonly #freeSmall: Uint8Array[] = [];
   readonly #free: Uint8Array[] = [];
   readonly #freeLong: Uint8Array[] = [];
@@ -32,6 +33,11 @@ export class OutputPool {
   constructor(answers: ByteBudget = new ByteBudget(), requests: ByteBudget = new ByteBudget()) {
     this.answers = answers;
     this.requests = requests;
+  }
+
+  /** Reports an HTTP request that a listener has rejected because of the budget for responses. */
+  noteUnread(method: string, target: string, peerAddress: string): void {
+    this.rejections?.note(`${method} ${target.split("?", 1)[0]}`, peerAddress, errUnreadResponses);
   }
 
   /** Gives `writer` a buffer if it has none. */

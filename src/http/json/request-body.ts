@@ -2,7 +2,11 @@
  * Reads the body of a unary request, with a bound on its size, its time, and the bytes of the whole
  * process.
  */
-import { type EtcdError, errContextDeadlineExceeded, errMemoryLimit } from "../../api/index.ts";
+import {
+  type EtcdError,
+  errContextDeadlineExceeded,
+  errUnfinishedRequests,
+} from "../../api/index.ts";
 import { concatBytes, EMPTY_BYTES } from "../../base/bytes.ts";
 import { type Clock, ResponsiveClock } from "../../io/index.ts";
 import type { StepRunner } from "../fetch/streamed-response.ts";
@@ -77,7 +81,7 @@ async function readChunks(
     const hasRoom = held.set(length);
     if (length > bytesMax || !hasRoom) {
       reader.cancel().catch(() => {});
-      return hasRoom ? length : errMemoryLimit;
+      return hasRoom ? length : errUnfinishedRequests;
     }
     parts.push(value);
     if (await end.isReachedBy(value)) {

@@ -5,7 +5,7 @@
  */
 import {
   EtcdError,
-  errMemoryLimit,
+  errUnfinishedRequests,
   type RequestMeter,
   type RequestStream,
 } from "../../api/index.ts";
@@ -91,7 +91,7 @@ export class JsonRequestStream implements RequestStream<unknown> {
       if (chunk === null) this.#stopped = true;
       if (chunk === null || chunk.done) break;
       if (!held.set(this.#splitter.waitingLength + chunk.value.length)) {
-        refuse(errMemoryLimit);
+        refuse(errUnfinishedRequests);
         break;
       }
       if (!(await this.#deliver(chunk.value))) break;
@@ -108,7 +108,7 @@ export class JsonRequestStream implements RequestStream<unknown> {
         const request = await run(this.#decode(text));
         if (this.#paused) await new Promise<void>((resolve) => (this.#resumed = resolve));
         const isError = request instanceof EtcdError;
-        if (isError && (this.#isFirst || request === errMemoryLimit)) refuse(request);
+        if (isError && (this.#isFirst || request === errUnfinishedRequests)) refuse(request);
         if (this.#stopped || isError) return false;
         this.#isFirst = false;
         counter.receive();

@@ -47,6 +47,7 @@ export interface StreamCallParts {
   readonly shutdownHooks: Set<() => void> | undefined;
   readonly counter: MethodCounter;
   readonly respond: (response: Response) => void;
+  readonly onFailed: (error: EtcdError) => void;
   /** Called once when the call has ended. */
   readonly onEnded: () => void;
 }
@@ -153,6 +154,7 @@ export class JsonStreamCall implements StreamCall<unknown> {
 
   fail(error: EtcdError): void {
     if (!this.#end.reach(error.code, error.message)) return;
+    this.#parts.onFailed(error);
     if (this.#controller === null) {
       this.#open(httpStatus(error.code), { "Content-Type": JSON_CONTENT_TYPE });
     }

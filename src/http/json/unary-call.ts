@@ -39,6 +39,7 @@ export interface UnaryCallParts {
   readonly chunks: ChunkSizes | undefined;
   readonly counter: MethodCounter;
   readonly respond: (response: Response | Promise<Response>) => void;
+  readonly onFailed: (error: EtcdError) => void;
   /** Called with the response and its size, or the text of the error, when the service is done. */
   readonly onAnswered: (response: unknown, responseBytes: number, error: string) => void;
 }
@@ -73,7 +74,7 @@ export class JsonUnaryCall implements UnaryCall<unknown> {
     const checked = (rendered: Response): Response =>
       memory.fits(rendered)
         ? rendered
-        : errorResponse(droppedResponseError(row, outlineOf(response)));
+        : this.#errorResponse(droppedResponseError(row, outlineOf(response)));
     if (chunks === undefined) {
       respond(textResponse(texts, RESULT_HEADERS, run).then(checked, canceledResponse));
       return;
@@ -88,7 +89,12 @@ export class JsonUnaryCall implements UnaryCall<unknown> {
 
   fail(error: EtcdError): void {
     this.#parts.onAnswered(null, 0, error.message);
-    if (this.#end.reach(error.code, error.message)) this.#parts.respond(errorResponse(error));
+    if (this.#end.reach(error.code, error.message)) this.#parts.respond(this.#errorResponse(error));
+  }
+
+  #errorResponse(error: EtcdError): Response {
+    this.#parts.onFailed(error);
+    return errorResponse(error);
   }
 
   onAbort(listener: () => void): void {

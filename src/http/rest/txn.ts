@@ -5,8 +5,8 @@ import {
   CompareCompareResult,
   CompareCompareTarget,
   type CompareInit,
-  errMemoryLimit,
   errTooManyOps,
+  errUnreadResponses,
   failedResponseError,
   PieceReader,
   type RequestOpInit,
@@ -156,10 +156,10 @@ export const txnOperation: Operation = operation({
       return { ...response, succeeded: (response.outline as TxnResponse).succeeded };
     });
     const reader = new PieceReader(pieces);
-    if (!memory.hold(reader.byteCount)) throw failedResponseError(outline!, errMemoryLimit);
+    if (!memory.hold(reader.byteCount)) throw failedResponseError(outline!, errUnreadResponses);
     const texts = memory.releasing(reader, responseTexts(reader));
     const response = await textResponse(texts, { "Content-Type": JSON_TYPE }, run);
-    if (!memory.fits(response)) throw failedResponseError(outline!, errMemoryLimit);
+    if (!memory.fits(response)) throw failedResponseError(outline!, errUnreadResponses);
     return response;
   },
 });

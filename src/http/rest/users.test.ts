@@ -8,6 +8,7 @@ import {
   errPermissionDenied,
   errRequestTooManyRequests,
   errUserEmpty,
+  errUsersKeepChanging,
   errVerifyOnlyKey,
 } from "../../api/index.ts";
 import { BunClock } from "../../io/bun/index.ts";
@@ -91,7 +92,7 @@ test("a login is tried ten times while users keep changing, and not at all for a
   await serve(basic("ann:a:b"), AbortSignal.abort());
   expect(member.logins).toBe(0);
   member.outdatedTokens = 19;
-  expect(await serve(basic("ann:a:b"))).toBe(errRequestTooManyRequests);
+  expect(await serve(basic("ann:a:b"))).toBe(errUsersKeepChanging);
   expect(member.logins).toBe(10);
   expect((await serve(basic("ann:a:b"))).login.user.name).toBe("ann");
 });

@@ -12,6 +12,7 @@ import {
   errNoPasswordUser,
   errRequestTooManyRequests,
   errUserEmpty,
+  errUsersKeepChanging,
   errVerifyOnlyKey,
   type Login,
   type RequestPolicy,
@@ -21,7 +22,7 @@ import { base64Bytes, base64Text, utf8, utf8Text } from "../../base/bytes.ts";
 import { bareToken } from "../bare-token.ts";
 import type { ConnectionInfo } from "../fetch/fetch-handler.ts";
 import { Refusal } from "./answers.ts";
-import { type MemberCallParts, pacedClient } from "./member-calls.ts";
+import { type MemberCallParts, pacedClient, reportFailure } from "./member-calls.ts";
 
 /** Maximum number of verified passwords that are remembered. */
 const VERIFIED_MAX = 1000;
@@ -58,14 +59,15 @@ export class Users {
   ): Promise<Result> {
     const given = request.headers.get("authorization") ?? "";
     const credentials = BASIC.exec(given)?.[1];
+    let context: CallContext | undefined;
     try {
-      if (credentials === undefined) {
-        return await act(contextOf(info, bareToken(given) || null, { user: null }));
-      }
-      return await act(
-        contextOf(info, null, { user: await this.#verify(info, credentials, request) }),
-      );
+      context =
+        credentials === undefined
+          ? contextOf(info, bareToken(given) || null, { user: null })
+          : contextOf(info, null, { user: await this.#verify(info, credentials, request) });
+      return await act(context);
     } catch (error) {
+      if (context !== undefined) reportFailure(this.#parts, routeOf(request), context, error);
       if (!UNKNOWN_CALLER.includes(error as EtcdError)) throw error;
       const text = error === errUserEmpty ? "a user name and password are required" : `${error}`;
       throw new Refusal(401, text.replace("etcdserver: ", ""), {
@@ -87,7 +89,7 @@ export class Users {
       if (this.#parts.policy.refuseAnonymous(context) === null) return known;
       this.#verified.delete(digest);
     }
-    const user = await this.#logIn(info, credentials, request.signal);
+    const user = await this.#logIn(info, credentials, request);
     if (user !== null) this.#verified.set(digest, user);
     if (this.#verified.size > VERIFIED_MAX) {
       this.#verified.delete(this.#verified.keys().next().value!);
@@ -99,8 +101,9 @@ export class Users {
   async #logIn(
     info: ConnectionInfo,
     credentials: string,
-    signal: AbortSignal,
+    request: Request,
   ): Promise<VerifiedUser | null> {
+    const { signal } = request;
     const [, name, password] = /^([^:]*):(.*)$/s.exec(utf8Text(base64Bytes(credentials))) ?? [];
     if (name === undefined) throw errAuthFailed;
     const { auth } = pacedClient(this.#parts, contextOf(info, null, undefined));
@@ -112,12 +115,17 @@ export class Users {
       }
     } catch (error) {
       if (error === errAuthNotEnabled) return null;
-      if (error !== errRequestTooManyRequests) throw error;
+      if ((error as EtcdError).message !== errRequestTooManyRequests.message) throw error;
       throw new Refusal(429, "too many requests to log in; retry later", { "Retry-After": "10" });
     }
-    if (login.user === null) throw errRequestTooManyRequests;
-    return login.user;
+    if (login.user !== null) return login.user;
+    this.#parts.rejections?.note(routeOf(request), info.peerAddress, errUsersKeepChanging);
+    throw errUsersKeepChanging;
   }
+}
+
+function routeOf({ method, url }: Request): string {
+  return `${method} ${new URL(url).pathname}`;
 }
 
 function contextOf(

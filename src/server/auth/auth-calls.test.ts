@@ -9,7 +9,6 @@ import {
   errNoPasswordUser,
   errPasswordTooLong,
   errPermissionDenied,
-  errRequestTooManyRequests,
   errRoleNotFound,
   errTimeout,
   errUserEmpty,
@@ -22,6 +21,7 @@ import { openTestAuth, permissionOf } from "../../state/auth/testing/test-auth.t
 import { CommandKind } from "../../state/machine/index.ts";
 import { Access } from "../access/access.ts";
 import { authRowShare } from "../memory/memory-shares.ts";
+import { overLimit } from "../testing/over-limit.ts";
 import { MemberAuth } from "./member-auth.ts";
 
 const ANN = { name: "ann", password: "ann" };
@@ -127,7 +127,7 @@ test.each([
 
 test.each([
   ["authenticate", "read", () => errTimeout, errTimeout],
-  ["authenticate", "check", () => "busy", errRequestTooManyRequests],
+  ["authenticate", "check", () => "busy", overLimit("passwords")],
   ["authenticate", "check", () => "dropped", errContextCanceled],
   ["authenticate", "create", () => errVerifyOnlyKey, errVerifyOnlyKey],
   ["authenticate", "propose", () => errTimeout, errTimeout],

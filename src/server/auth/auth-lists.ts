@@ -3,7 +3,7 @@ import {
   EncodedMessage,
   encoded,
   errContextCanceled,
-  errRequestTooManyRequests,
+  errTooManyReads,
   type ProtoWriter,
   type ResponseHeaderInit,
   type UnaryCall,
@@ -71,6 +71,6 @@ export class AuthLists {
       step,
       abandon: (): void => call.fail(errContextCanceled),
     });
-    if (!isQueued) call.fail(errRequestTooManyRequests);
+    if (!isQueued) call.fail(errTooManyReads);
   }
 }

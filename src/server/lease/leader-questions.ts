@@ -4,12 +4,7 @@
  * request. If the leader is lost, its questions are asked again until they time out, so asking
  * twice must do no harm.
  */
-import {
-  type EtcdError,
-  errNoLeader,
-  errRequestTooManyRequests,
-  errTimeout,
-} from "../../api/index.ts";
+import { type EtcdError, errNoLeader, errTimeout, tooManyRequests } from "../../api/index.ts";
 import type { Clock, Timer } from "../../io/index.ts";
 import type { PeerAnswer, PeerTransport } from "../../peer/index.ts";
 import type { NodeView } from "../replication/node-view.ts";
@@ -58,6 +53,11 @@ const WAITING_MAX = 100_000;
  */
 const REQUESTS_MAX = 16;
 
+const errTooManyQuestions = tooManyRequests(
+  "too many requests about leases are waiting for the leader",
+  "renew leases less often, and check the leader with `cairn ctl doctor`",
+);
+
 export class LeaderQuestions<Question extends LeaderQuestion> {
   readonly #options: LeaderQuestionsOptions<Question>;
   #waiting: Question[] = [];
@@ -80,7 +80,7 @@ export class LeaderQuestions<Question extends LeaderQuestion> {
       return;
     }
     if (this.#waiting.length >= WAITING_MAX) {
-      question.fail(errRequestTooManyRequests);
+      question.fail(errTooManyQuestions);
       return;
     }
     this.#waiting.push(question);

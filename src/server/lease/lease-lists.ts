@@ -14,7 +14,7 @@ import {
   encodeLeaseStatus,
   encodeLeaseTimeToLiveResponse,
   errContextCanceled,
-  errRequestTooManyRequests,
+  errTooManyReads,
   type LeaseLeasesResponseInit,
   type LeaseTimeToLiveResponseInit,
   ProtoWriter,
@@ -155,7 +155,7 @@ export class LeaseLists {
       step,
       abandon: () => call.fail(errContextCanceled),
     });
-    if (!isQueued) call.fail(errRequestTooManyRequests);
+    if (!isQueued) call.fail(errTooManyReads);
   }
 }
 

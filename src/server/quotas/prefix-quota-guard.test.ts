@@ -373,7 +373,8 @@ test("a measurement is outdated once another write takes its room, or the quotas
   const guard = world.member.parts.prefixQuotas;
   const measure = (...deleted) =>
     runSteps(guard.measure(txnOf([...deleted.map((key) => remove(key)), put("/e/z", 1)])));
-  const isOutdated = (demands) => guard.admit(demands, newTestCall()) === errRequestTooManyRequests;
+  const isOutdated = (demands) =>
+    guard.admit(demands, newTestCall()).message === errRequestTooManyRequests.message;
   const last = measure();
   expect([measure("/e/1"), measure("/e/2", "/e/1"), measure("/e/2")].map(isOutdated)).toEqual([
     false,

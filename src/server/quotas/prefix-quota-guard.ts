@@ -10,10 +10,10 @@
  */
 import {
   EtcdError,
-  errRequestTooManyRequests,
   GrpcCode,
   type PutRequest,
   type TxnRequest,
+  tooManyRequests,
 } from "../../api/index.ts";
 import { budget, type Steps } from "../../base/budget.ts";
 import { latin1Text, utf8Text } from "../../base/bytes.ts";
@@ -105,6 +105,11 @@ export interface TxnDemands {
   readonly generation: number;
 }
 
+const errOutdatedDemands = tooManyRequests(
+  "the quotas of prefixes or their keys changed while a large transaction was being measured",
+  "retry, or send smaller transactions",
+);
+
 export class PrefixQuotaGuard {
   readonly #parts: PrefixQuotaParts;
   readonly #prefixes = new Map<PrefixTotal, GuardedPrefix>();
@@ -175,7 +180,7 @@ export class PrefixQuotaGuard {
   admit({ demands, makers, generation }: TxnDemands, call: Waiter): Waiter | EtcdError {
     const isOutdated =
       generation !== this.#generation || makers.some((maker) => this.#taken.meets(maker));
-    if (isOutdated) return errRequestTooManyRequests;
+    if (isOutdated) return errOutdatedDemands;
     return demands.size === 0 ? call : this.#admit(demands, makers, call);
   }
 

@@ -30,6 +30,7 @@ test("a stalled download is ended before its pages exceed the quota", () => {
   const { world, database } = start();
   const errors = [];
   const call = {
+    context: {},
     send: () => false,
     onDrain() {},
     onAbort() {},

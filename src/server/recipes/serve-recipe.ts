@@ -38,6 +38,7 @@ export interface RecipeParts {
 /** The part that unary and streaming calls have in common. */
 interface ServedCall {
   readonly context: CallContext;
+  keepRequest?(request: object): void;
   fail(error: EtcdError): void;
   onAbort(listener: () => void): void;
 }
@@ -93,6 +94,7 @@ export function serveInLine(
   { prefix, lease: named, value }: Newcomer,
   wait: (client: EtcdClient, place: Place, signal: AbortSignal) => Promise<void>,
 ): void {
+  call.keepRequest?.({ name: prefix });
   serveRecipe(parts, call, async (client, signal) => {
     const lease = await leaseOr(client, named);
     const { services, clock, lessor, access } = parts;

@@ -121,7 +121,7 @@ export class SlowCalls implements SlowCallObserver {
 }
 
 /** Returns the request of a call, or null if it is too large to describe. Writes may keep only their command. */
-function requestOf(row: MethodRow, request: unknown): object | null {
+export function requestOf(row: MethodRow, request: unknown): object | null {
   if (request === null) return null;
   if (!(request instanceof Uint8Array)) {
     return row.path === TXN && isLargeTxn(request as TxnRequest) ? null : (request as object);

@@ -1,5 +1,11 @@
 /** Defines the parts and limits of the watch service. */
-import type { CallContext, EtcdError, Login, ResponseHeaderInit } from "../../api/index.ts";
+import type {
+  CallContext,
+  EtcdError,
+  Login,
+  RejectionObserver,
+  ResponseHeaderInit,
+} from "../../api/index.ts";
 import type { Clock, Random } from "../../io/index.ts";
 import type { WatchHub } from "../../mvcc/watch/index.ts";
 import type { Identity, KeyAccess } from "../../state/auth/index.ts";
@@ -40,6 +46,8 @@ export interface WatchAccess {
   refuseUser(userName: string, need: readonly KeyAccess[], login?: Login): EtcdError | null;
 }
 
+export const WATCH_PATH = "/etcdserverpb.Watch/Watch";
+
 export interface WatchServiceParts {
   readonly hub: WatchHub;
   readonly clock: Clock;
@@ -49,6 +57,8 @@ export interface WatchServiceParts {
   readonly headers: { header(revision: number): ResponseHeaderInit };
   readonly access: WatchAccess;
   readonly memory: Pick<MemoryGuard, "refuse" | "refuseAnswer" | "isExhausted">;
+  /** A rejected watcher does not end its call, so no edge reports it. */
+  readonly rejections: RejectionObserver;
   readonly times: WatchTimes;
   readonly limits: WatchServiceLimits;
 }

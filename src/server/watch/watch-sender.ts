@@ -30,7 +30,7 @@ import type {
   WatchSink,
 } from "../../mvcc/watch/index.ts";
 import { type LargeOutcome, LargeResponse, type ResponseOutput } from "./large-response.ts";
-import type { WatchServiceParts } from "./watch-limits.ts";
+import { WATCH_PATH, type WatchServiceParts } from "./watch-limits.ts";
 import { PIECE_UNITS, type WatchResponseEncoder } from "./watch-response-encoder.ts";
 
 /** Pause before a full stream is checked again, when its call announces no drain event. */
@@ -210,7 +210,9 @@ export class WatchSender implements WatchSink, ResponseOutput {
   }
 
   refuseMemory(bytes: number): EtcdError | null {
-    return this.#parts.memory.refuseAnswer(this.#call, bytes);
+    const error = this.#parts.memory.refuseAnswer(this.#call, bytes);
+    if (error !== null) this.#parts.rejections.note(WATCH_PATH, this.#call.context, error);
+    return error;
   }
 
   /** Continues the large response. Returns whether it can continue without waiting for the client. */

@@ -195,6 +195,7 @@ export class WatchFixture {
         refuse: () => null,
         refuseUser: () => null,
       },
+      rejections: { note: () => {} },
       memory: {
         refuse: () => null,
         refuseAnswer: setup.refuseAnswer ?? (() => null),

@@ -1,0 +1,103 @@
+import { expect, test } from "bun:test";
+import {
+  errAuthFailed,
+  errCompacted,
+  errInvalidAuthToken,
+  errMemoryFull,
+  errMemoryLimit,
+  errPermissionDenied,
+  errTooManyReads,
+  errUnreadResponses,
+  errUserNotFound,
+  failedResponseError,
+  RelayedError,
+} from "../../api/index.ts";
+import { EMPTY_BYTES, utf8, utf8Text } from "../../base/bytes.ts";
+import { NOT_LOGGED_IN } from "../../client/index.ts";
+import { RecordingLogger } from "../../io/testing/recording-logger.ts";
+import { SimClock } from "../../io/testing/sim-clock.ts";
+import { RejectionLog } from "./rejection-log.ts";
+
+const [PUT, TXN] = ["/etcdserverpb.KV/Put", "/etcdserverpb.KV/Txn"];
+const LOGIN = "/etcdserverpb.Auth/Authenticate";
+const from = (peerAddress = "10.0.0.1:7", token = "secret") => ({ peerAddress, token });
+const put = (key) => ({ key: utf8(key), value: utf8("secret"), lease: 0n });
+
+function open() {
+  const [clock, logger, memory] = [new SimClock(), new RecordingLogger(), { refusedCount: 0 }];
+  const access = {
+    userName: () => "ann",
+    refuse: () => errPermissionDenied,
+    refuseUser: (_user, [{ key }]) => (utf8Text(key) === "own" ? null : errPermissionDenied),
+  };
+  const log = new RejectionLog({ access, memory, clock, logger });
+  return { log, clock, logger, memory, fields: () => logger.lines.map(({ fields }) => fields) };
+}
+
+test("a denied transaction is logged with its first forbidden key, and without secrets", () => {
+  const { log, logger } = open();
+  const remove = { key: utf8("a"), range_end: utf8("b") };
+  const success = [{ request_put: put("own") }, { request_delete_range: remove }];
+  log.note(TXN, from(), errPermissionDenied, { compare: [], success, failure: [] });
+  expect(logger.lines).toEqual([
+    {
+      level: "warn",
+      message: "failed to apply request",
+      fields: {
+        method: TXN,
+        user: "ann",
+        remote: "10.0.0.1:7",
+        key: "a",
+        range_end: "b",
+        error: errPermissionDenied.message,
+      },
+    },
+  ]);
+});
+
+test("a client's text is cut and escaped", () => {
+  const { log, fields } = open();
+  log.note(LOGIN, from(), errAuthFailed, { name: `\x1b\u202e\n${"n".repeat(9000)}` });
+  log.note(PUT, from(), errPermissionDenied, { ...put(""), key: new Uint8Array(9000).fill(255) });
+  expect(fields()[0].user).toMatch(/^\\x1b\\u202e\\nn{251}…$/);
+  expect(fields()[1].key).toBe(`${"\\xff".repeat(256)}…`);
+});
+
+test("routine failures are not logged", () => {
+  const { log, logger } = open();
+  log.note(PUT, from("a:1", NOT_LOGGED_IN), errInvalidAuthToken);
+  log.note("/etcdserverpb.KV/Range", from(), errCompacted, { key: EMPTY_BYTES });
+  log.note("/etcdserverpb.Auth/UserGet", from(), errUserNotFound, { name: "bob" });
+  expect(logger.lines).toEqual([]);
+});
+
+test("a flood is sampled, and hides neither other callers nor other causes", () => {
+  const { log, clock, fields } = open();
+  for (let port = 0; port < 1000; port++) log.note(PUT, from(`flood:${port}`), errTooManyReads);
+  log.note(PUT, from("other:1"), errTooManyReads);
+  expect(fields().slice(10)).toMatchObject([
+    {
+      remote: "other:1",
+      omitted: 990,
+      limit: errTooManyReads.limit.cause,
+      remedy: errTooManyReads.limit.remedy,
+    },
+  ]);
+  for (let host = 0; host < 1000; host++) log.note(PUT, from(`${host}:1`), errTooManyReads);
+  log.note(PUT, from("flood:1"), errInvalidAuthToken);
+  expect(fields()).toHaveLength(101);
+  clock.advance(60_000);
+  log.note(PUT, from("flood:1"), errTooManyReads);
+  expect(fields()[101]).toMatchObject({ omitted: 911 });
+});
+
+test("every call that fails at the memory limit is counted, also behind another error", () => {
+  const { log, memory } = open();
+  const applied = failedResponseError({ header: { revision: 5 } }, errMemoryLimit);
+  for (const error of [errMemoryFull, new RelayedError(errMemoryLimit), applied]) {
+    for (let count = 0; count < 20; count++) log.note(PUT, from(), error);
+  }
+  // The budgets of the listeners count their own rejections.
+  log.note(PUT, "10.0.0.1:7", errUnreadResponses);
+  expect(memory.refusedCount).toBe(60);
+});

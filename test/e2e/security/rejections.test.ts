@@ -1,0 +1,168 @@
+// What an operator finds in the log after a member has rejected a call, through each of its interfaces.
+import { afterAll, beforeAll, expect, test } from "bun:test";
+import { connect as connectHttp2 } from "node:http2";
+import { connect } from "../../../src/client/public/index.ts";
+import { WAIT_MS } from "../../support/limits.ts";
+import { long } from "../../support/marks.ts";
+import { memberFlags, removeServerDirectories, start } from "../../support/server-process.ts";
+import { until } from "../../support/until.ts";
+
+afterAll(removeServerDirectories);
+
+async function startMember(...flags) {
+  const urls = await memberFlags();
+  const member = await start([...urls, "--unsafe-no-fsync", "--bcrypt-cost=4", ...flags]);
+  const url = urls[1].split("=")[1];
+  const post = async (path, body, authorization = "") => {
+    const request = {
+      method: "POST",
+      body: JSON.stringify(body),
+      headers: authorization ? { authorization } : {},
+    };
+    return (await fetch(`${url}/v3/${path}`, request)).json();
+  };
+  const lines = () =>
+    member
+      .log()
+      .split("\n")
+      .slice(0, -1)
+      .map((line) => JSON.parse(line));
+  const awaitLine = (wanted) =>
+    until(() =>
+      lines().some((line) => Object.entries(wanted).every(([name, value]) => line[name] === value)),
+    );
+  return { url, post, lines, awaitLine, log: () => member.log() };
+}
+
+/** Starts a gRPC call, and returns its stream once the member has responded. The body is not read. */
+function callWithoutReading(session, path, message = []) {
+  const stream = session.request({
+    ":method": "POST",
+    ":path": path,
+    "content-type": "application/grpc",
+    te: "trailers",
+  });
+  stream.on("error", () => {}).end(Uint8Array.of(0, 0, 0, 0, message.length, ...message));
+  return new Promise((resolve) => stream.on("response", (headers) => resolve({ stream, headers })));
+}
+
+let member;
+let token;
+beforeAll(async () => {
+  member = await startMember();
+  await member.post("auth/user/add", { name: "root", password: "hunter2" });
+  await member.post("auth/user/grant", { user: "root", role: "root" });
+  for (const name of ["grpc", "json", "http"])
+    await member.post("auth/user/add", { name, password: "hunter2" });
+  await member.post("auth/enable", {});
+  ({ token } = await member.post("auth/authenticate", { name: "json", password: "hunter2" }));
+});
+
+const LOGIN = "invalid authentication was requested";
+const [WRITE, READ] = ["failed to apply request", "denied a read request"];
+
+test("over gRPC, failed logins and denials are logged, but not the call before the first login", async () => {
+  await using stale = connect(member.url, {
+    user: "grpc",
+    password: "hunter2-old",
+    timeout: WAIT_MS,
+  });
+  await expect(stale.get("a")).rejects.toThrow();
+  await using kv = connect(member.url, { user: "grpc", password: "hunter2", timeout: WAIT_MS });
+  const rangeStream = async () => {
+    for await (const _ of kv.etcd.rangeStream({ key: Buffer.from("streamed") }));
+  };
+  const calls = [
+    [WRITE, "KV/Put", "written", () => kv.put("written", "hunter2")],
+    [READ, "KV/Range", "read", () => kv.get("read")],
+    [READ, "Watch/Watch", "watched", () => Array.fromAsync(kv.watch("watched"))],
+    [READ, "KV/RangeStream", "streamed", rangeStream],
+  ];
+  for (const [msg, method, key, call] of calls) {
+    await expect(call()).rejects.toThrow("permission denied");
+    await member.awaitLine({
+      level: "warn",
+      msg,
+      method: `/etcdserverpb.${method}`,
+      user: "grpc",
+      key,
+    });
+  }
+  const [login] = member.lines().filter(({ msg }) => msg === LOGIN);
+  expect(login).toMatchObject({
+    user: "grpc",
+    remote: expect.stringMatching(/^127\.0\.0\.1:\d+$/),
+  });
+  expect(member.log()).not.toMatch(/hunter2|invalid auth token/);
+});
+
+test("the JSON gateway logs failed logins, invalid tokens and denials", async () => {
+  await member.post("auth/authenticate", { name: "json", password: "hunter2-old" });
+  await member.post("kv/put", { key: btoa("a") }, "hunter2hunter2hu.1");
+  await member.post("kv/put", { key: btoa("written"), value: btoa("hunter2") }, token);
+  await member.post("maintenance/snapshot", {}, token);
+  await member.awaitLine({ msg: LOGIN, user: "json" });
+  await member.awaitLine({ msg: "invalid auth token", method: "/etcdserverpb.KV/Put" });
+  await member.awaitLine({ msg: WRITE, user: "json", key: "written" });
+  await member.awaitLine({ msg: READ, user: "json", method: "/etcdserverpb.Maintenance/Snapshot" });
+  expect(member.log()).not.toContain(token);
+  expect(member.log()).not.toContain("hunter2");
+});
+
+test("the HTTP API logs each rejected request once", async () => {
+  const send = async (method, path, password, body) => {
+    const headers = { authorization: `Basic ${btoa(`http:${password}`)}` };
+    return (await fetch(member.url + path, { method, body, headers })).status;
+  };
+  expect(await send("GET", "/kv/a", "hunter2-old")).toBe(401);
+  expect(await send("PUT", "/kv/written", "hunter2", "hunter2")).toBe(403);
+  expect(await send("POST", "/restore?size=4096", "hunter2")).toBe(403);
+  await member.awaitLine({ user: "http", method: "POST /restore" });
+  const own = member.lines().filter(({ user }) => user === "http");
+  expect(own.map(({ msg, key }) => [msg, key])).toEqual([
+    [LOGIN, undefined],
+    [WRITE, "written"],
+    [WRITE, undefined],
+  ]);
+});
+
+test("a ninth snapshot download is logged with its limit", async () => {
+  const { url, post, awaitLine } = await startMember();
+  await post("kv/put", { key: btoa("a"), value: btoa("v".repeat(1e6)) });
+  const session = connectHttp2(url).on("error", () => {});
+  try {
+    const download = () => callWithoutReading(session, "/etcdserverpb.Maintenance/Snapshot");
+    for (let count = 0; count < 8; count++) await download();
+    expect((await download()).headers["grpc-message"]).toBe("etcdserver: too many requests");
+    await awaitLine({
+      msg: "rejected a request because of a limit",
+      limit: "8 snapshots are already being downloaded",
+    });
+  } finally {
+    session.destroy();
+  }
+});
+
+long.test(
+  "an unread list may use the free memory, and the log names the limit beyond that",
+  async () => {
+    const { url, awaitLine } = await startMember("--memory-limit=512MiB");
+    await using kv = connect(url, { timeout: WAIT_MS });
+    for (let count = 0; count < 45; count++) await kv.put(`a${count}`, "v".repeat(1e6));
+    const session = connectHttp2(url).on("error", () => {});
+    try {
+      const list = () =>
+        callWithoutReading(session, "/etcdserverpb.KV/Range", [0x0a, 1, 0x61, 0x12, 1, 0x62]);
+      await list();
+      const put = await callWithoutReading(session, "/etcdserverpb.KV/Put", [0x0a, 1, 0x7a]);
+      expect(put.headers["grpc-message"]).toBeUndefined();
+      await until(async () => (await list()).headers["grpc-status"] === "8");
+      await awaitLine({
+        method: "/etcdserverpb.KV/Range",
+        limit: "responses that clients have not read yet fill their share of the memory",
+      });
+    } finally {
+      session.destroy();
+    }
+  },
+);
