@@ -20,8 +20,9 @@ const TRACING_ADVICE =
   "If file tracing has left it out of a deployment, add it; in Next.js, set outputFileTracingIncludes: " +
   '{ "/**": ["./node_modules/cairn-kv/package.json", "./node_modules/@cairn-kv/**"] }';
 
-// A bundler that writes CommonJS leaves this undefined.
-const OWN_FILE: string | undefined = import.meta.url;
+// A bundler that writes CommonJS leaves `import.meta` empty, and the main script may be a host's, such as Lambda's.
+const OWN_FILE: string | undefined =
+  import.meta.url ?? (typeof __filename === "string" ? __filename : undefined);
 
 /** The working directory is left out, because whoever controls it could supply the executable. */
 function origins(): (string | undefined)[] {

@@ -1,6 +1,14 @@
 // Runs examples/webhook.mjs under AWS's runtime client, frozen between invocations and on a read-only file system.
 import { expect } from "bun:test";
-import { copyFileSync, realpathSync, rmSync, writeFileSync } from "node:fs";
+import {
+  copyFileSync,
+  mkdirSync,
+  mkdtempSync,
+  realpathSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from "node:fs";
 import { tmpdir } from "node:os";
 import { signalFamily } from "../../support/driven-program.ts";
 import { long } from "../../support/marks.ts";
@@ -36,11 +44,13 @@ class Instance {
     fetch: (request) => this.#respond(request),
   });
 
-  constructor(project, { bucket, location }) {
+  /** `layer` stands for /opt. */
+  constructor(project, { bucket, location }, layer = "/nonexistent") {
     const env = Object.assign({}, process.env, bucket.environment, {
       STORE: location,
       TMPDIR: tmpdir(),
       LAMBDA_TASK_ROOT: project,
+      NODE_PATH: `${layer}/nodejs/node_modules:${project}`,
       _HANDLER: "webhook.handler",
       AWS_SESSION_TOKEN: "session",
       AWS_LAMBDA_RUNTIME_API: this.#api.url.host,
@@ -126,3 +136,28 @@ long
     expect(await site.ctl("get", "total")).toBe("total\n155\n");
     expect(() => writeFileSync(`/proc/${first.child.pid}/cwd/file`, "")).toThrow("EROFS");
   });
+
+long.needs("linux", "root", "unshare", "node", "aws-lambda-ric", "esbuild").test.each([
+  ["cjs", "js"],
+  ["esm", "mjs"],
+])("esbuild's %s bundle finds the package in a layer, or beside it", async (format, extension) => {
+  await using running = new AsyncDisposableStack();
+  const remove = (path) => rmSync(path, { recursive: true });
+  const project = running.adopt(await createProject(), remove);
+  const root = running.adopt(mkdtempSync(`${tmpdir()}/cairn-lambda-`), remove);
+  const [task, layer] = [`${root}/task`, `${root}/opt`];
+  copyFileSync(`${repositoryDirectory}/examples/webhook.mjs`, `${project}/webhook.mjs`);
+  const flags = ["--bundle", "--platform=node", `--format=${format}`, "--log-level=error"];
+  await Bun.$`esbuild ${project}/webhook.mjs ${flags} --outfile=${task}/webhook.${extension}`;
+  writeFileSync(`${task}/addon.cjs`, ADDON);
+  const site = running.use(new SharedSite(project));
+  const invoke = (instance, id) => running.use(instance).invoke({ id, amount: 1 });
+
+  const { errorMessage } = await invoke(new Instance(task, site), "e1");
+  expect(errorMessage).toContain("cannot find the package cairn-kv");
+  mkdirSync(`${layer}/nodejs`, { recursive: true });
+  symlinkSync(`${project}/node_modules`, `${layer}/nodejs/node_modules`);
+  expect(await invoke(new Instance(task, site, layer), "e1")).toBe("handled");
+  symlinkSync(`${project}/node_modules`, `${task}/node_modules`);
+  expect(await invoke(new Instance(task, site), "e1")).toBe("duplicate");
+});
