@@ -296,7 +296,6 @@ describe("the requests of a shared store", () => {
 
   test.each([
     ["gs", "one write per second", {}],
-    ["azblob", "only for S3", {}],
     ["s3", "is in R2", { AWS_ENDPOINT_URL: "https://account.r2.cloudflarestorage.com" }],
     ["s3", "is in R2", { AWS_ENDPOINT_URL: "https://account.eu.r2.cloudflarestorage.com/" }],
   ])("%s is refused before any request: %s", async (scheme, cause, variables) => {

@@ -96,6 +96,16 @@ export async function createVersionedBucket(server: S3Server, bucket: string): P
   await put(server, `${bucket}?versioning=`, enabled);
 }
 
+/** Gives a bucket one lifecycle rule for all objects. `actions` is XML. */
+export function setLifecycleRule(server: S3Server, bucket: string, actions: string): Promise<void> {
+  const rule = `<ID>tidy</ID><Status>Enabled</Status><Filter><Prefix></Prefix></Filter>${actions}`;
+  return put(
+    server,
+    `${bucket}?lifecycle=`,
+    `<LifecycleConfiguration><Rule>${rule}</Rule></LifecycleConfiguration>`,
+  );
+}
+
 /** Creates a bucket with versioning, in which no version can be deleted for a day. */
 export async function createLockedBucket(server: S3Server, bucket: string): Promise<void> {
   await put(server, bucket, "", { "x-amz-bucket-object-lock-enabled": "true" });

@@ -11,6 +11,8 @@ export class S3StandIn {
   onRequest = () => {};
   /** Time by which the clock of the bucket is ahead. */
   aheadMs = 0;
+  /** Matches the URLs whose responses announce that a lifecycle rule will delete the object. */
+  expiring = /^$/;
   #races = new Map();
   #server = Bun.serve({
     hostname: "127.0.0.1",
@@ -20,6 +22,11 @@ export class S3StandIn {
       const kind = request.url.includes("list-type=") ? "LIST" : request.method;
       const response = (await this.onRequest(kind, request)) ?? (await this.#respond(request));
       response.headers.set("date", new Date(Date.now() + this.aheadMs).toUTCString());
+      if (response.ok && this.expiring.test(request.url))
+        response.headers.set(
+          "x-amz-expiration",
+          'expiry-date="Fri, 01 Jan 2100 00:00:00 GMT", rule-id="tidy"',
+        );
       return response;
     },
   });

@@ -3,6 +3,8 @@ import { afterAll, beforeAll, expect, spyOn, test } from "bun:test";
 import { readFileSync, rmSync, writeFileSync } from "node:fs";
 import { startMember } from "../../../src/client/embed/index.ts";
 import { open } from "../../../src/client/embed/main.ts";
+import { SystemClock, silentLogger } from "../../../src/io/index.ts";
+import { openArchiveAt } from "../../../src/member/archive/index.ts";
 import { long, needs } from "../../support/marks.ts";
 import { repositoryDirectory } from "../../support/reference.ts";
 import { until } from "../../support/until.ts";
@@ -64,6 +66,28 @@ test("wrong options and mixed modes are rejected", async () => {
   }
 });
 
+test("an announced expiration causes one warning for each archive, unless it concerns a probe", async () => {
+  await using site = new SharedSite();
+  using _ = useEnvironment(site.bucket);
+  site.bucket.expiring = /\/(?:base|clock)\//;
+  const warnings = [];
+  const logger = { ...silentLogger, warn: (message) => warnings.push(message) };
+  const place = {
+    archive: site.location,
+    "archive-endpoint": "",
+    "archive-key-file": "",
+    "archive-key-command": "",
+  };
+  for (const operation of ["create", "read"]) {
+    const { store, expirationWarning } = await openArchiveAt(place, new SystemClock(), logger);
+    for (const name of ["clock/1", "t/log/1"]) await store[operation](name, Uint8Array.of(1));
+    expect(expirationWarning()).toBeNull();
+    await store[operation]("t/base/1", Uint8Array.of(1));
+    expect(warnings).toEqual([expirationWarning()]);
+  }
+  expect(warnings[0]).toMatch(/lifecycle rule.*t\/base\/1.*tidy/);
+});
+
 long.needs("POSIX").describe("the option shared", () => {
   let project;
   beforeAll(async () => {
@@ -86,19 +110,13 @@ long.needs("POSIX").describe("the option shared", () => {
     for (const shared of [true, false]) {
       await using site = new SharedSite(project);
       const url = site.bucket.environment.AWS_ENDPOINT_URL;
-      const program = await site.start(
-        { shared },
-        {
-          STORAGE_EMULATOR_HOST: url,
-          AZURE_STORAGE_CONNECTION_STRING: `BlobEndpoint=${url};SharedAccessSignature=sig=test`,
-        },
-      );
+      const program = await site.start({ shared }, { STORAGE_EMULATOR_HOST: url });
       await program.run(`{ await ${INCREMENT}; await kv.close(); }`);
       const stored = () => [...site.bucket.objects].filter(([name]) => !name.includes("/clock/"));
       const before = stored();
       const other = `(await open("${site.location}", { shared: ${!shared} })).get("n")`;
       expect(await errorOf(program, other)).toMatch(/the option.*shared.*export/);
-      const foreign = `open("${shared ? "gs" : "azblob"}://bucket/store", { shared: true })`;
+      const foreign = 'open("gs://bucket/store", { shared: true })';
       expect(await errorOf(program, foreign)).toContain("cannot be shared, because");
       expect(stored()).toEqual(before);
     }
