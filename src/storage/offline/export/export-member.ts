@@ -24,6 +24,7 @@ import { ReceivedSnapshots } from "../../install/received-snapshots.ts";
 import { configurationOf } from "../../install/snapshot-metadata.ts";
 import { correctByLog } from "../../start/agreed-members.ts";
 import { discardLostCommitOfCopy } from "../../start/lost-commit.ts";
+import { describeWrongLog, hasWrongLog } from "../../start/restored-database.ts";
 import { databaseProblem } from "../check-database.ts";
 import type { CommandLog } from "../command-log.ts";
 import { loggerOf } from "../command-log.ts";
@@ -50,7 +51,8 @@ const PAGE_CACHE_BYTES = 64 << 20;
 
 /** Writes the directory. Throws EtcdProblem, WalDamage, TreeDamage, DiskError. */
 export function exportMember(parts: ExportParts): void {
-  const { disk, target } = parts;
+  const { disk, source, target } = parts;
+  if (hasWrongLog(disk, source)) throw new EtcdProblem(describeWrongLog(source));
   writeMemberCopy(disk, target.dataDirectory, (output) => {
     for (const directory of [target.snapshotDirectory, target.walDirectory]) {
       output.makeDirectory(directory);

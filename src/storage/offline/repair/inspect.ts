@@ -26,6 +26,7 @@ import { storedMembersOf } from "../../install/snapshot-metadata.ts";
 import { identityConflict } from "../../start/database-identity.ts";
 import { findMissingWrites, type MissingWrites } from "../../start/lost-commit.ts";
 import { refuseNewerState } from "../../start/older-and-newer.ts";
+import { describeWrongLog, hasWrongLog } from "../../start/restored-database.ts";
 import { StartProblem } from "../../start/start-problem.ts";
 import { checkDatabase, type DatabaseState } from "../check-database.ts";
 import { RepairProblem } from "./repair-problem.ts";
@@ -90,6 +91,9 @@ function inspectKnown(disk: Disk, paths: MemberPaths): Inspection {
   const snapshotFiles = hasFiles ? readSnapshotFiles(disk, snapshotDirectory) : [];
   const owner = ownerOf(log, snapshotFiles);
   const isComparable = database.kind === "whole" && log.kind === "whole";
+  if (isComparable && hasWrongLog(disk, paths)) {
+    throw new RepairProblem(describeWrongLog(paths), "Nothing is corrupt, so no repair is needed.");
+  }
   const conflict = isComparable ? identityConflict(disk, paths.walDirectory, database.label) : null;
   // Either file may be the wrong one, so the log cannot be trusted.
   const verdict: Verdict =

@@ -143,8 +143,8 @@ test("inspect tells a damaged database from a damaged log", () => {
 
 test("the report advises the only member to restore", () => {
   const fixture = new RepairFixture();
-  makeLog(fixture.disk, [1, 1, 1], { term: 1, vote: 0n, commit: 3 });
-  makeDatabase(fixture.disk, PATHS.databasePath, { index: 9, term: 1, members: [memberOf(SELF)] });
+  makeLog(fixture.disk, [2, 2, 2], { term: 2, vote: 0n, commit: 3 });
+  makeDatabase(fixture.disk, PATHS.databasePath, { index: 9, term: 2, members: [memberOf(SELF)] });
   const advice = () => reportLines(PATHS, look(fixture)).join("\n");
   expect(advice()).toContain("this is the only member, so restore a snapshot");
   expect(advice()).not.toContain("--from-peers");
@@ -154,8 +154,8 @@ test("the report advises the only member to restore", () => {
 
 test("inspect takes a database beyond the log for a log that lost entries", () => {
   const fixture = new RepairFixture();
-  makeLog(fixture.disk, [1, 1, 1], { term: 1, vote: 0n, commit: 3 });
-  makeDatabase(fixture.disk, PATHS.databasePath, { index: 9, term: 1 });
+  makeLog(fixture.disk, [2, 2, 2], { term: 2, vote: 0n, commit: 3 });
+  makeDatabase(fixture.disk, PATHS.databasePath, { index: 9, term: 2 });
   expect(look(fixture)).toMatchObject({ damaged: "log" });
   expect(look(fixture).reason).toContain("lost synced entries");
 });
@@ -163,8 +163,8 @@ test("inspect takes a database beyond the log for a log that lost entries", () =
 test("inspect refuses what is no member, and a member that was removed", () => {
   expect(() => look(new RepairFixture())).toThrow("/data contains no member data");
   const fixture = new RepairFixture();
-  makeLog(fixture.disk, [1, 1, 1], { term: 1, vote: 0n, commit: 3 });
-  makeDatabase(fixture.disk, PATHS.databasePath, { index: 3, term: 1, removed: [SELF] });
+  makeLog(fixture.disk, [2, 2, 2], { term: 2, vote: 0n, commit: 3 });
+  makeDatabase(fixture.disk, PATHS.databasePath, { index: 3, term: 2, removed: [SELF] });
   expect(() => look(fixture)).toThrow("was removed");
 });
 
