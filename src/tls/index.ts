@@ -23,6 +23,7 @@ export { endsOf } from "./key-pair.ts";
 export { memberCertificateProblem } from "./member-certificate.ts";
 export { writeNewFile } from "./new-file.ts";
 export { OpenCertificates } from "./open-certificates.ts";
+export { presentedName } from "./presented-name.ts";
 export { reissueCertificate } from "./reissue-certificate.ts";
 export { selfSignedFiles } from "./self-signed.ts";
 export type { TlsFiles } from "./tls-files.ts";

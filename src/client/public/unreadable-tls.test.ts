@@ -67,6 +67,21 @@ test("settings that work are not blamed for an outage", () => {
   expect(usable.map(describeUnreadableTls)).toEqual(usable.map(() => null));
 });
 
+test.each(["ca", "cert", "key"])("on Deno, white space in tls.%s is not blamed", async (option) => {
+  const spaced = { ...tls, [option]: tls[option].replaceAll("\n", " \n\n  ") };
+  globalThis.Deno = {};
+  try {
+    for (const given of [spaced, () => spaced]) {
+      const failed = Promise.withResolvers();
+      await using kv = connect(url, { tls: given, onConnection: failed.resolve });
+      kv.get("a").catch(() => {});
+      expect((await failed.promise).reason).not.toContain("the option tls");
+    }
+  } finally {
+    delete globalThis.Deno;
+  }
+});
+
 test("a call keeps waiting for an endpoint without TLS", async () => {
   // The listener suppresses a warning that is printed only once, and that a later test expects.
   const options = { tls: { ...tls, key: "unused" }, onConnection() {} };

@@ -1,6 +1,9 @@
 // A client has the same identity on every transport: a token wins, and otherwise the certificate names the user.
 import { afterAll, beforeAll, expect, test } from "bun:test";
+import { once } from "node:events";
 import { readFileSync } from "node:fs";
+import { createConnection, createServer } from "node:net";
+import { pipeline } from "node:stream";
 import { ROUTES } from "../../../src/api/index.ts";
 import { connect } from "../../../src/client/public/index.ts";
 import { CertificateDirectory, makeAuthority } from "../../support/certificates.ts";
@@ -137,6 +140,56 @@ test.each([
     return [name, (await canUse(caller, "app/key")) ? "app" : "nobody"];
   });
   expect(await Promise.all(identities)).toEqual(ways.map(([name]) => [name, expected]));
+});
+
+test.each(Object.keys(CALLS))("a %s needs no password beside its certificate", async (name) => {
+  const canUse = (key) => WAYS[`gRPC ${name}`]({ user: "app", tls: certificates.app }, key);
+  expect([await canUse("app/key"), await canUse("root/key")]).toEqual([true, false]);
+});
+
+test.each([
+  ["with a password", "gRPC", "wrong"],
+  ["with a function for the password", "gRPC", () => "wrong"],
+  ["over fetch", "fetch", undefined],
+])("the user's certificate does not replace the login %s", async (_, transport, password) => {
+  const caller = { user: "root", password, tls: certificates.root };
+  expect(await WAYS[`${transport} put`](caller, "root/key")).toBe(false);
+});
+
+test("only the first certificate of a chain replaces a password", async () => {
+  const tls = { ...certificates.root, cert: `${certificates.root.cert}\n${certificates.app.cert}` };
+  expect(await WAYS["gRPC put"]({ user: "app", tls }, "root/key")).toBe(false);
+});
+
+test("a user without a password is checked against the certificate of each connection", async () => {
+  const sockets = [];
+  await using relay = createServer((socket) => {
+    const upstream = createConnection(member.ports.client, "127.0.0.1");
+    sockets.push(socket, upstream);
+    pipeline(socket, upstream, socket, () => {});
+  });
+  await once(relay.listen(0, "127.0.0.1"), "listening");
+  let label;
+  await using kv = connect(`https://127.0.0.1:${relay.address().port}`, {
+    user: "app",
+    tls: () => certificates[label],
+    onConnection() {},
+  });
+  const outcomes = [];
+  for (label of ["app", "root", "app"]) {
+    outcomes.push(await kv.get("app/key").then(Boolean, () => false));
+    for (const socket of sockets.splice(0)) socket.destroy();
+  }
+  expect(outcomes).toEqual([true, false, true]);
+});
+
+test("a user without a password keeps writing while other users change", async () => {
+  await using kv = connect(member.url, { user: "app", tls: certificates.app });
+  await kv.put("app/key", "");
+  for (let i = 0; i < 20; i++) {
+    await Promise.all([root.etcd.roleAdd({ name: `role-${i}` }), kv.put("app/key", "")]);
+  }
+  expect((await root.get("app/key")).version).toBeGreaterThan(20);
 });
 
 test("administration through the gateway needs a token, even with root's certificate", async () => {
