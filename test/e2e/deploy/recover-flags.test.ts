@@ -58,8 +58,11 @@ needs("linux", "bash", "xargs").test.each([
   ["sh -c 'etcd --data-dir=/a'", "", REFUSAL],
   ["etcd --name=%H", "", REFUSAL],
   [`etcd --data-dir=\${HOME}`, "", REFUSAL],
-  ["etcd --data-dir=/a --wal-dir=%S/wal", "", REFUSAL],
-  ["etcd --config-file=%E/etcd.yml", "", REFUSAL],
+  ["etcd --data-dir=%S/etcd --wal-dir=%S/wal", "", "/var/lib/etcd\n"],
+  ["etcd --data-dir %S/%N", "", "/var/lib/etcd\n"],
+  ["etcd --data-dir=/a/%%S", "", REFUSAL],
+  ["etcd --data-dir=/a --wal-dir=%h/wal", "", REFUSAL],
+  ["etcd --config-file=%h/etcd.yml", "", REFUSAL],
 ])("recover.sh finds the directory of ExecStart=%j with %j", (COMMAND, VARIABLES, expected) => {
   const program = `${allFunctions}
     cairn() { :; }; curl() { :; }
@@ -89,5 +92,45 @@ needs("linux", "bash").test.each([
     hosts=(m1) snapshot=$BASH at="" bump=0 confirmed=yes id=1 ETCD_INITIAL_ADVERTISE_PEER_URLS=url
     restore`;
     expect(Bun.spawnSync(["bash", "-c", program]).exitCode).toBe(code);
+  },
+);
+
+const [HEALTHY, UNHEALTHY] = ["true", "false"].map((text) => `echo '{"health":"${text}"}'`);
+
+needs("linux", "bash").test.each([
+  [HEALTHY, "return 7", "return 7", 0],
+  [UNHEALTHY, HEALTHY, HEALTHY, 3],
+  ["return 7", "return 7", "return 7", 3],
+  ["return 7", HEALTHY, "return 7", 0],
+  ["return 52", "return 28", HEALTHY, 0],
+  ["return 52", UNHEALTHY, "return 7", 3],
+  ["return 60", "return 7", "return 7", 1],
+  ["echo 404 page not found", "return 7", "return 7", 1],
+])(
+  "has_quorum with %j at the client URL, %j at the peer URL and %j at its listener exits with %d",
+  (client, peer, listener, code) => {
+    const program = `${allFunctions}
+    curl() {
+      case "$*" in *--connect-to*) ${listener} ;; *:2380/health*) ${peer} ;; *:2379/health*) ${client} ;; esac
+    }
+    has_quorum || exit $?`;
+    const env = { PATH: process.env.PATH };
+    expect(Bun.spawnSync(["bash", "-c", program], { env }).exitCode).toBe(code);
+  },
+);
+
+needs("linux", "bash").test(
+  "force-new-cluster waits for a healthy member that starts slowly",
+  () => {
+    const program = `${allFunctions}
+    id() { echo 0; }; rm() { :; }; systemctl() { :; }; check_survivor() { exit 9; }
+    load_settings() { data=$DATA; }
+    unset SECONDS; SECONDS=0; sleep() { SECONDS=$((SECONDS + $1)); }
+    curl() { [ $SECONDS -ge 12 ] || return 7; ${HEALTHY}; }
+    force_new_cluster`;
+    // This directory has a folder named member.
+    const env = { PATH: process.env.PATH, DATA: join(repositoryDirectory, "src") };
+    const { stderr } = Bun.spawnSync(["bash", "-c", program], { env });
+    expect(String(stderr)).toContain("the cluster has a quorum");
   },
 );
