@@ -33,11 +33,10 @@ export function readmeText(etcdVersion: string, results: ReadonlyMap<Measurement
     ]),
   );
   const [worst] = all.filter(({ factor }) => factor >= 0).sort((a, b) => a.factor - b.factor);
-  if (worst)
-    names.set(
-      worst,
-      `cairn's worst result: ${names.get(worst) ?? `${worst.unit} for ${worst.load}`}`,
-    );
+  if (worst) {
+    const unit = worst.unit.replace(/^(?!p\d)./, (letter) => letter.toUpperCase());
+    names.set(worst, `${names.get(worst) ?? `${unit} for ${worst.load}`} (cairn's worst result)`);
+  }
   const lines = [...names].map(([{ values, digits }, name]) => {
     const cells = values.map((value) =>
       value === undefined ? "not measured" : figure(value, digits),

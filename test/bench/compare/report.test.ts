@@ -120,9 +120,9 @@ test("only an etcd that is at least as new may replace the published tables", ()
 test.each([
   [
     "p999Ms",
-    "| cairn's worst result: p99.9 latency at 100 puts per second, in ms | 2.0 | 9.0 | 3.0 |",
+    "| p99.9 latency at 100 puts per second, in ms (cairn's worst result) | 2.0 | 9.0 | 3.0 |",
   ],
-  ["pauseMs", "| cairn's worst result: longest pause in ms for a rolling restart | 2 | 9 | 3 |"],
+  ["pauseMs", "| Longest pause in ms for a rolling restart (cairn's worst result) | 2 | 9 | 3 |"],
 ])("the README has both executables, and the worst row if that is %s", (worst, line) => {
   const results = new Map(
     measurements.map((measurement) => {

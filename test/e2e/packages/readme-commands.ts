@@ -47,7 +47,7 @@ export async function followReadme(work: string, clone: string): Promise<void> {
         continue;
       }
       for (const line of block.split("\n")) {
-        const alternative = new RegExp(`write \`(${manager} [^\`]*)\` for \`${line}\``).exec(
+        const alternative = new RegExp(`use \`(${manager} [^\`]*)\` instead of \`${line}\``).exec(
           section,
         )?.[1];
         type(alternative ?? line.replace(START, ""));
