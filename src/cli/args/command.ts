@@ -29,6 +29,8 @@ export interface Command<Context> {
   /** Position of the argument that is the end of a key range. */
   readonly rangeEndAt?: number;
   readonly flags?: readonly FlagSpec[];
+  /** Returns what to use instead of an unknown flag. */
+  readonly adviceForFlag?: (name: string) => string;
   readonly commands?: readonly Command<Context>[];
   /** All of `commands` in groups, for programs with too many commands for one list. */
   readonly groups?: readonly CommandGroup<Context>[];

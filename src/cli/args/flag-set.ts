@@ -40,7 +40,7 @@ export class FlagSet {
   }
 
   /** Parses all arguments. Returns an error text, or null. */
-  parse(args: readonly string[]): string | null {
+  parse(args: readonly string[], advise?: (name: string) => string): string | null {
     this.words = [];
     for (let i = 0; i < args.length; i++) {
       const arg = args[i]!;
@@ -54,7 +54,7 @@ export class FlagSet {
         return null;
       }
       const next = args[i + 1];
-      const result = arg[1] === "-" ? this.#long(arg, next) : this.#short(arg, next);
+      const result = arg[1] === "-" ? this.#long(arg, next, advise) : this.#short(arg, next);
       if (typeof result === "string") return result;
       if (result.tookNext) i++;
     }
@@ -115,13 +115,17 @@ export class FlagSet {
     return this.#shorthands.get(letter)?.spec.kind === "bool";
   }
 
-  #long(arg: string, next: string | undefined): string | { tookNext: boolean } {
+  #long(
+    arg: string,
+    next: string | undefined,
+    advise?: (name: string) => string,
+  ): string | { tookNext: boolean } {
     const body = arg.slice(2);
     if (body[0] === "-" || body[0] === "=") return `bad flag syntax: ${arg}`;
     const equals = body.indexOf("=");
     const name = equals < 0 ? body : body.slice(0, equals);
     const state = this.#flags.get(name);
-    if (state === undefined) return `unknown flag: --${name}`;
+    if (state === undefined) return `unknown flag: --${name}${advise ? `; ${advise(name)}` : ""}`;
     if (equals >= 0) return this.#take(state, body.slice(equals + 1), false);
     if (state.spec.kind === "bool") return this.#take(state, "true", false);
     if (next === undefined) return `flag needs an argument: ${arg}`;

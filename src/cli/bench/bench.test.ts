@@ -135,3 +135,17 @@ test("disk: an interrupted run removes its file and says so", async () => {
   );
   expect(readdirSync(directory)).toEqual([]);
 });
+
+long
+  .needs("linux", "strace")
+  .test("disk: each job writes and syncs on a thread of its own", async () => {
+    const trace = ["strace", "-f", "-qq", "-e", "trace=pwrite64,fdatasync"];
+    const job = ["--rw=write", "--fdatasync=1", "--size=8k", "--numjobs=5", directory];
+    const { stderr } = await Bun.$`${trace} ${cairnCommand("bench")} disk ${job}`.quiet();
+    const calls = `${stderr}`.matchAll(/\[pid +(\d+)\] (pwrite64|fdatasync)\(/g);
+    const sequences = Map.groupBy(calls, (call) => call[1])
+      .values()
+      .map((ofThread) => ofThread.map((call) => call[2]).join())
+      .filter((names) => names === "pwrite64,fdatasync,pwrite64,fdatasync");
+    expect([...sequences]).toHaveLength(5);
+  });

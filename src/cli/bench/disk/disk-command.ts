@@ -6,9 +6,10 @@ import { boolFlag, type Command, ExitError, stringFlag } from "../../args/index.
 import { ASCII_FLAG, type BenchContext, styleOf } from "../context.ts";
 import { badFlag, countFlag } from "../number-flags.ts";
 import { INTERRUPTED_STATUS, superviseRun } from "../supervise-run.ts";
+import { DiskJobs, memoryRefusal, type SeriesResult } from "./disk-jobs.ts";
 import { type DiskPlan, diskPlan, seriesName } from "./disk-plan.ts";
 import { type DiskReport, diskJson, diskReportText } from "./disk-report.ts";
-import { runSeries, type SeriesResult } from "./run-series.ts";
+import { adviceForFlag, FIO_EXAMPLE, FIO_FLAGS } from "./fio-options.ts";
 import { diskFailureText, ScratchFiles, spaceBelow, spaceRefusal } from "./scratch-files.ts";
 
 export const diskCommand: Command<BenchContext> = {
@@ -18,7 +19,10 @@ export const diskCommand: Command<BenchContext> = {
   long:
     "Simulates a member's writes with temporary files in the directory (default: the current one), and reports\n" +
     "whether the disk is fast enough. A p99 fdatasync latency " +
-    "below 10 ms is good, and above 25 ms is bad.",
+    "below 10 ms is good, and above 25 ms is bad.\n\n" +
+    "It also takes the options of the fio command that is recommended for etcd:\n" +
+    `\`${FIO_EXAMPLE}\`.\n` +
+    "With `--rw`, they mean what they mean in fio, so the test ends when each job has written `--size` bytes.",
   flags: [
     stringFlag(
       "seconds",
@@ -30,14 +34,21 @@ export const diskCommand: Command<BenchContext> = {
     countFlag("jobs", "number of files to test concurrently", 1),
     boolFlag("json", "print the report as JSON"),
     ASCII_FLAG,
+    ...FIO_FLAGS,
   ],
+  adviceForFlag,
   async run(context, flags) {
     const plan = diskPlan(flags);
     if (!context.disk.isDirectory(plan.directory)) {
-      badFlag(`${plan.directory} is not a directory`);
+      const advice = `; instead of a job file, use options such as ${FIO_EXAMPLE}`;
+      badFlag(
+        `${plan.directory} is not a directory${context.disk.exists(plan.directory) ? advice : ""}`,
+      );
     }
     const space = spaceBelow(plan.directory);
-    const refusal = spaceRefusal(space.freeBytes, plan.fileBytes * plan.jobs);
+    const refusal =
+      spaceRefusal(space.freeBytes, plan.fileBytes * plan.jobs) ??
+      memoryRefusal(process.constrainedMemory(), plan.jobs);
     if (refusal !== null) badFlag(refusal);
     const isJson = flags.flag("json");
     const style = styleOf(context, flags);
@@ -57,39 +68,41 @@ async function runAll(
   const scratch = new ScratchFiles(context.disk, plan.directory, plan.fileBytes);
   const results: SeriesResult[] = [];
   const beganMs = performance.now();
-  let isInterrupted = false;
-  const isStopped = () => isInterrupted;
+  const jobs = new DiskJobs();
   const totalMs = plan.series.reduce((sum, each) => sum + each.durationMs, 0);
   let measuringSinceMs = 0;
   let note = "preparing the file";
   const work = async () => {
     try {
-      await scratch.make(plan.jobs, isStopped);
+      await scratch.make(plan.jobs, () => jobs.isStopped, !plan.isSinglePass);
+      await jobs.start(scratch.files.map((file) => file.path));
       measuringSinceMs = performance.now();
       for (const series of plan.series) {
-        if (isInterrupted) break;
+        if (jobs.isStopped) break;
         note = seriesName(series);
-        results.push(await runSeries(series, scratch.files, plan.fileBytes, isStopped));
+        results.push(await jobs.run(series, plan.fileBytes));
       }
     } catch (error) {
       throw new ExitError(1, diskFailureText(error));
     } finally {
+      jobs.close();
       scratch.remove();
     }
   };
   await superviseRun(context, isQuiet, {
-    stop: () => {
-      isInterrupted = true;
-    },
+    stop: () => jobs.stop(),
     progress: () => ({
-      fraction: measuringSinceMs === 0 ? 0 : (performance.now() - measuringSinceMs) / totalMs,
+      fraction:
+        measuringSinceMs === 0
+          ? 0
+          : Math.max(jobs.writtenFraction(), (performance.now() - measuringSinceMs) / totalMs),
       elapsedMs: performance.now() - beganMs,
       note,
     }),
     work,
     abandon: () => scratch.remove(),
   });
-  if (isInterrupted)
+  if (jobs.isStopped)
     throw new ExitError(INTERRUPTED_STATUS, "interrupted; the test file was removed");
   return results;
 }

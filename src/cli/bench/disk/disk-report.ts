@@ -5,8 +5,8 @@
 import { type BarStyle, barText } from "../report/bars.ts";
 import type { LatencyRecorder } from "../report/latency-recorder.ts";
 import { latencyJson, rounded } from "../report/load-report.ts";
+import type { SeriesResult } from "./disk-jobs.ts";
 import { type DiskPlan, seriesName } from "./disk-plan.ts";
-import type { SeriesResult } from "./run-series.ts";
 import { verdictOf, verdictText } from "./verdict.ts";
 
 const BAR_CELLS = 40;
@@ -28,7 +28,9 @@ export interface DiskReport {
  * the slowest fdatasync.
  */
 export function decidingResult(results: readonly SeriesResult[]): SeriesResult {
-  const logs = results.filter(({ series }) => series.kind === "append-prepared");
+  const logs = results.filter(
+    ({ series }) => series.kind === "append-prepared" || series.kind === "append-allocated",
+  );
   return logs.reduce((worst, each) => {
     return each.latencies.percentileMs(99) > worst.latencies.percentileMs(99) ? each : worst;
   });
@@ -39,20 +41,25 @@ export function diskReportText(report: DiskReport, style: BarStyle): string {
   const deciding = decidingResult(results);
   const { latencies } = deciding;
   const size = `${(plan.fileBytes / 1024 ** 2).toFixed(1)} MiB per job, jobs: ${plan.jobs}`;
+  const label = plan.name === "" ? "" : `${plan.name}: `;
   const lines = [
-    `Disk of ${plan.directory} (${size}; fdatasync or read latency in milliseconds)`,
+    `${label}Disk of ${plan.directory} (${size}; fdatasync or read latency in milliseconds)`,
     "",
     ...tableLines(results),
     "",
     `fdatasync of "${seriesName(deciding.series)}":`,
     ...histogramLines(latencies, style),
     "",
-    "Reads come from the operating system's cache unless the file is larger than memory.",
   ];
+  if (!plan.isSinglePass) {
+    lines.push(
+      "Reads come from the operating system's cache unless the file is larger than memory.",
+    );
+  }
   if (latencies.count < FEW_SAMPLES) {
     lines.push(
       `Only ${latencies.count} fdatasync calls were measured. ` +
-        "Increase --seconds for a more reliable result.",
+        `Increase ${plan.isSinglePass ? "--size or --runtime" : "--seconds"} for a more reliable result.`,
     );
   }
   if (report.isMemory) {
@@ -68,6 +75,7 @@ export function diskJson(report: DiskReport): Record<string, unknown> {
   const p99Ms = deciding.latencies.percentileMs(99);
   return {
     workload: "disk",
+    name: plan.name === "" ? undefined : plan.name,
     directory: plan.directory,
     file_bytes: plan.fileBytes,
     jobs: plan.jobs,

@@ -1,18 +1,19 @@
 // Tests the verdict, plan, free-space check and clean-up of the disk benchmark. ../bench.test.ts
 // runs the whole command.
 
-import { afterEach, beforeEach, expect, test } from "bun:test";
-import { mkdtempSync, readdirSync, rmSync } from "node:fs";
+import { afterEach, beforeEach, expect, spyOn, test } from "bun:test";
+import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { cairnCommand } from "../../../../test/support/cairn-command.ts";
 import { parseByteSize } from "../../../base/parse-byte-size.ts";
 import { BunDisk } from "../../../io/bun/index.ts";
 import { ExitError, FlagSet } from "../../args/index.ts";
 import { LatencyRecorder } from "../report/latency-recorder.ts";
 import { diskCommand } from "./disk-command.ts";
+import { DiskJobs, memoryRefusal, type SeriesResult } from "./disk-jobs.ts";
 import { diskPlan, seriesName } from "./disk-plan.ts";
 import { decidingResult, histogramLines } from "./disk-report.ts";
-import { runSeries, type SeriesResult } from "./run-series.ts";
 import { ScratchFiles, spaceRefusal } from "./scratch-files.ts";
 import { verdictOf, verdictText } from "./verdict.ts";
 
@@ -79,21 +80,35 @@ test("half of the free space stays free", () => {
   );
 });
 
+test("more jobs than fit into the memory limit are rejected before a file is created", async () => {
+  expect([memoryRefusal(0, 64), memoryRefusal(1, 1), memoryRefusal(128 << 20, 23)]).toEqual([
+    null,
+    null,
+    null,
+  ]);
+  using _ = spyOn(process, "constrainedMemory").mockReturnValue(128 << 20);
+  const run = diskCommand.run({ disk: new BunDisk() }, flags(directory, "--size=64K", "--jobs=24"));
+  await expect(run).rejects.toThrow("has room for 23");
+});
+
 test("every kind of series does its work on files that are gone afterwards", async () => {
   const fileBytes = 64 * 1024;
   const scratch = new ScratchFiles(new BunDisk(), directory, fileBytes);
   await scratch.make(2, () => false);
   expect(readdirSync(directory)).toHaveLength(2);
   expect(scratch.files.map((file) => file.sizeBytes())).toEqual([fileBytes, fileBytes]);
+  const jobs = new DiskJobs();
+  await jobs.start(scratch.files.map((file) => file.path));
   const kinds = ["append-prepared", "page-write", "page-read", "append-growing"] as const;
   for (const kind of kinds) {
     const series = { kind, blockBytes: 4096, durationMs: 20 };
-    const result = await runSeries(series, scratch.files, fileBytes, () => false);
+    const result = await jobs.run(series, fileBytes);
     expect(result.operations).toBeGreaterThan(0);
     expect(result.elapsedMs).toBeGreaterThanOrEqual(19);
     expect(result.writes.count).toBe(kind === "page-read" ? 0 : result.operations);
     for (const file of scratch.files) expect(file.sizeBytes()).toBeLessThanOrEqual(fileBytes);
   }
+  jobs.close();
   scratch.remove();
   scratch.remove();
   expect(readdirSync(directory)).toEqual([]);
@@ -104,9 +119,81 @@ test("a stopped run prepares and measures no further", async () => {
   await scratch.make(1, () => true);
   expect(scratch.files[0]!.sizeBytes()).toBe(0);
   const series = { kind: "append-prepared", blockBytes: 300, durationMs: 60_000 } as const;
-  const result = await runSeries(series, scratch.files, 1 << 30, () => true);
+  const jobs = new DiskJobs();
+  await jobs.start([scratch.files[0]!.path]);
+  jobs.stop();
+  const result = await jobs.run(series, 1 << 30);
+  jobs.close();
   expect(result.operations).toBe(0);
   scratch.remove();
+});
+
+test("a job that fails stops the others", async () => {
+  const scratch = new ScratchFiles(new BunDisk(), directory, 4096);
+  await scratch.make(1, () => false);
+  const jobs = new DiskJobs();
+  await jobs.start([scratch.files[0]!.path, join(directory, "missing")]);
+  const series = { kind: "append-prepared", blockBytes: 300, durationMs: Infinity } as const;
+  await expect(jobs.run(series, 4096)).rejects.toThrow("missing");
+  jobs.close();
+  scratch.remove();
+});
+
+const FIO = ["--rw=write", "--ioengine=sync", "--fdatasync=1", "--size=22m"];
+
+test("with --rw, the options mean what they mean in fio", () => {
+  const planOf = (...args) => diskPlan(flags(...FIO, ...args));
+  expect(planOf("--directory=data", "--bs=2300", "--name=mytest", "--numjobs=3")).toMatchObject({
+    name: "mytest",
+    directory: "data",
+    fileBytes: 22 << 20,
+    jobs: 3,
+    series: [{ kind: "append-allocated", blockBytes: 2300, durationMs: Infinity }],
+  });
+  expect(planOf("--size=1MiB")).toMatchObject({ fileBytes: 1e6, series: [{ blockBytes: 4096 }] });
+  const limitMs = (text) => planOf(`--runtime=${text}`).series[0].durationMs;
+  expect(["0", "30", "2m", "500ms"].map(limitMs)).toEqual([Infinity, 30_000, 120_000, 500]);
+});
+
+test("without --rw, fio's names are those of the usual settings", () => {
+  const plan = diskPlan(flags("--size=1MiB", "--bs=8k", "--numjobs=2", "--runtime=1m"));
+  expect(plan).toEqual(diskPlan(flags("--size=1M", "--block=8k", "--jobs=2", "--seconds=60")));
+});
+
+test.each([
+  [[...FIO, "--rw=randwrite"], "use --rw=write"],
+  [[...FIO, "--ioengine=libaio"], "use --ioengine=sync"],
+  [[...FIO, "--fdatasync=0"], "use --fdatasync=1"],
+  [["--rw=write", "--size=1m"], "use --fdatasync=1"],
+  [["--rw=write", "--fdatasync=1"], "needs --size"],
+  [[...FIO, "--size=1k"], "at least one block"],
+  [[...FIO, "--runtime=soon"], "--runtime must be"],
+  [[...FIO, "--numjobs=65"], "--numjobs must be"],
+  [["--bs=1k", "--block=2k"], "use only one"],
+  [["--directory=a", "b"], "one directory"],
+])("%j is rejected with advice", (args, advice) => {
+  expect(() => diskPlan(flags(...args))).toThrow(advice);
+});
+
+test("the command runs fio's job to its size, spares other files, and explains what it rejects", async () => {
+  const bench = (...args) => Bun.$`${cairnCommand("bench")} disk ${args}`.quiet().nothrow();
+  // fio would overwrite this file.
+  const existing = join(directory, "mytest.0.0");
+  writeFileSync(existing, "[job]");
+  const job = [`--directory=${directory}`, "--size=8k", "--bs=2300", "--name=mytest"];
+  const [run, option, jobFile] = await Promise.all([
+    bench(...FIO, ...job, "--numjobs=2", "--json"),
+    bench(...FIO, "--direct=1"),
+    bench(existing),
+  ]);
+  expect(run.json()).toMatchObject({ name: "mytest", series: [{ latency: { count: 6 } }] });
+  expect([readdirSync(directory), readFileSync(existing, "utf8")]).toEqual([
+    ["mytest.0.0"],
+    "[job]",
+  ]);
+  expect([option.exitCode, jobFile.exitCode]).toEqual([1, 1]);
+  expect(`${option.stderr}`).toStartWith("Error: unknown flag: --direct; use --ioengine=sync");
+  expect(`${jobFile.stderr}`).toContain("instead of a job file, use options such as --rw=write");
 });
 
 function resultOf(kind: SeriesResult["series"]["kind"], blockBytes: number, ms: number) {

@@ -47,14 +47,18 @@ export class ScratchFiles {
     this.#fileBytes = fileBytes;
   }
 
-  /** Creates and fills the files. Stops early when `isStopped` returns true. Throws DiskError. */
-  async make(count: number, isStopped: () => boolean): Promise<void> {
+  /**
+   * Creates the files, and fills them or only allocates their space. Stops early when `isStopped` returns true.
+   * Throws DiskError.
+   */
+  async make(count: number, isStopped: () => boolean, isFilled: boolean = true): Promise<void> {
     const chunk = randomBytes(CHUNK_BYTES);
     for (let i = 0; i < count; i++) {
       const path = join(this.#directory, `.cairn-bench-${process.pid}-${i}.tmp`);
       const file = this.#disk.open(path, { create: true, exclusive: true });
       this.files.push(file);
-      for (let at = 0; at < this.#fileBytes && !isStopped(); at += chunk.length) {
+      if (!isFilled) file.preallocate(this.#fileBytes);
+      for (let at = 0; isFilled && at < this.#fileBytes && !isStopped(); at += chunk.length) {
         file.writeAt(chunk, 0, Math.min(chunk.length, this.#fileBytes - at), at);
         await new Promise((resolve) => setImmediate(resolve));
       }

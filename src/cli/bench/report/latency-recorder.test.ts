@@ -55,3 +55,15 @@ test("a histogram counts every sample once, the smallest at the first edge", () 
     }),
   );
 });
+
+test("the samples of several recorders add up to those of one", () => {
+  const [whole, sum] = [new LatencyRecorder(), new LatencyRecorder()];
+  for (const samples of [[], [3, 90], [1, 2, 40], [7]]) {
+    const part = new LatencyRecorder();
+    for (const sample of samples) for (const each of [whole, part]) each.record(sample);
+    sum.add(structuredClone(part.samples()));
+  }
+  const figures = (of) => [of.count, of.minMs, of.maxMs, of.meanMs, of.percentileMs(50)];
+  expect(figures(sum)).toEqual(figures(whole));
+  expect(sum.deviationMs).toBeCloseTo(whole.deviationMs, 10);
+});

@@ -10,6 +10,11 @@ const HALF = SUB_COUNT / 2;
 const UNITS_MAX = 0xffffffff; // 262 s; in percentiles, longer latencies count as this
 const BUCKET_COUNT = SUB_COUNT + (32 - SUB_BITS) * HALF;
 
+/** The contents of a recorder, in a form that can be sent to another thread. */
+export type LatencySamples = Readonly<
+  Record<"count" | "minMs" | "maxMs" | "sumMs" | "squares", number> & { buckets: Float64Array }
+>;
+
 export class LatencyRecorder {
   count = 0;
   minMs = Number.POSITIVE_INFINITY;
@@ -30,6 +35,32 @@ export class LatencyRecorder {
     if (value < this.minMs) this.minMs = value;
     if (value > this.maxMs) this.maxMs = value;
     this.#buckets[bucketOf(value)]!++;
+  }
+
+  samples(): LatencySamples {
+    const { count, minMs, maxMs } = this;
+    return {
+      count,
+      minMs,
+      maxMs,
+      sumMs: this.#sumMs,
+      squares: this.#squares,
+      buckets: this.#buckets,
+    };
+  }
+
+  /** Adds the samples of another recorder. */
+  add(other: LatencySamples): void {
+    if (other.count === 0) return;
+    const delta = other.sumMs / other.count - this.#mean;
+    const count = this.count + other.count;
+    this.#squares += other.squares + (delta * delta * this.count * other.count) / count;
+    this.count = count;
+    this.#sumMs += other.sumMs;
+    this.#mean = this.#sumMs / count;
+    this.minMs = Math.min(this.minMs, other.minMs);
+    this.maxMs = Math.max(this.maxMs, other.maxMs);
+    for (let i = 0; i < BUCKET_COUNT; i++) this.#buckets[i]! += other.buckets[i]!;
   }
 
   get meanMs(): number {
