@@ -1,12 +1,12 @@
 /**
  * Stores the outcomes of writes that have an idempotency key, in rows of the bucket `meta`
- * (docs/internals/formats/README.md). Nothing is kept in memory, so a snapshot brings its records.
+ * (docs/internals/formats/README.md). The rows are the whole state, so a snapshot brings its records.
  *
  * Time is counted in ticks. A tick is a time mark in the log that is later than the previous mark of
  * the same leader, however much later, so a jump of a clock counts as one second at most. A record
  * belongs to the generation of its tick, and is valid until the end of the next generation.
  */
-import { concatBytes, EMPTY_BYTES, equalBytes, utf8 } from "../../base/bytes.ts";
+import { concatBytes, copyPart, copyRange, equalBytes, utf8 } from "../../base/bytes.ts";
 import { decodeCbor, encodeCbor } from "../../base/cbor.ts";
 import { type Cursor, type Database, numberOf, uint64Bytes } from "../../database/index.ts";
 
@@ -22,7 +22,10 @@ const HASHES_BYTES = ID_BYTES + REQUEST_HASH_BYTES;
 export const IDEMPOTENCY_BYTES = HASHES_BYTES + 1 + 8;
 
 const PREFIX = utf8("cairnIdempotency");
-const USAGE_KEY_BYTES = PREFIX.length + 8 + USER_HASH_BYTES;
+const ID_AT = PREFIX.length + 8;
+const USAGE_KEY_BYTES = ID_AT + USER_HASH_BYTES;
+/** Sorts after the row of the clock, and before all others. */
+const FIRST_ROW_KEY = concatBytes([PREFIX, uint64Bytes(0)]);
 /** Sorts after the hash of every key. */
 const AFTER_KEY_HASHES = new Uint8Array(KEY_HASH_BYTES + 1).fill(0xff);
 const GENERATION_TICKS = 80;
@@ -46,8 +49,21 @@ export interface IdempotencyRecord {
 
 type Clock = [ticks: number, term: number, second: number];
 
+/** What every write needs to know about the rows. It is valid while the bucket has this `version`. */
+interface Summary {
+  version: number;
+  /** Null before the first record. */
+  readonly clock: Clock | null;
+  /** No row has an earlier generation. */
+  oldestGeneration: number;
+  /** Key and value of the latest row with a user's total. */
+  usageKey: Uint8Array;
+  usedBytes: number;
+}
+
 export class IdempotencyRecords {
   readonly #database: Database;
+  #summary: Summary | null = null;
 
   constructor(database: Database) {
     this.#database = database;
@@ -72,7 +88,9 @@ export class IdempotencyRecords {
    * request in its socket. A retry may have been applied since, and its record may have expired.
    */
   isOverdue(hashes: Uint8Array): boolean {
-    return this.#ticks() - numberOf(hashes.subarray(HASHES_BYTES + 1)) > LAG_TICKS_MAX;
+    return (
+      this.#ticks() - numberOf(copyPart(hashes, HASHES_BYTES + 1, hashes.length)) > LAG_TICKS_MAX
+    );
   }
 
   /** Returns the last field of `Command.idempotency` for a command that is proposed now. */
@@ -82,25 +100,30 @@ export class IdempotencyRecords {
 
   /** Returns whether the user may add another record. */
   hasRoom(hashes: Uint8Array): boolean {
-    return this.#usedBytes(usageKey(this.#ticks(), hashes)) < USER_BYTES_MAX;
+    return this.#summaryFor(hashes).usedBytes < USER_BYTES_MAX;
   }
 
   add(hashes: Uint8Array, outcome: readonly number[]): void {
     const database = this.#database;
-    if (this.#clock() === null) database.put("meta", PREFIX, encodeCbor([0, 0, 0]));
+    if (this.#currentSummary().clock === null) database.put("meta", PREFIX, encodeCbor([0, 0, 0]));
     const ticks = this.#ticks();
-    const key = rowKey(generationOf(ticks), hashes.subarray(0, ID_BYTES));
-    const value = concatBytes([requestHashOf(hashes), encodeCbor([...outcome])]);
+    const generation = generationOf(ticks);
+    const summary = this.#summaryFor(hashes);
+    const key = rowKey(generation, hashes, ID_BYTES);
+    const value = concatBytes([requestHashOf(hashes), encodeCbor(outcome)]);
     database.put("meta", key, value);
-    const usage = usageKey(ticks, hashes);
-    const bytes = this.#usedBytes(usage) + ROW_BYTES + key.length + value.length;
-    database.put("meta", usage, encodeCbor(bytes));
-    this.#deleteExpired(ticks, DELETED_PER_WRITE);
+    summary.usedBytes += ROW_BYTES + key.length + value.length;
+    database.put("meta", summary.usageKey, encodeCbor(summary.usedBytes));
+    summary.oldestGeneration = Math.min(summary.oldestGeneration, generation);
+    if (summary.oldestGeneration < generation - 1) {
+      summary.oldestGeneration = this.#deleteExpired(ticks, DELETED_PER_WRITE);
+    }
+    summary.version = database.metaVersion();
   }
 
   /** Notes a time mark of the leader of `term`. It changes nothing unless there are records. */
   noteSecond(second: number, term: number): void {
-    const clock = this.#clock();
+    const { clock } = this.#currentSummary();
     if (clock === null || this.#firstRow() === null) return;
     const [before, lastTerm, lastSecond] = clock;
     const ticks = term === lastTerm && second > lastSecond ? before + 1 : before;
@@ -116,7 +139,7 @@ export class IdempotencyRecords {
   sizeBytes(): number {
     const cursor = this.#database.cursor("meta");
     let bytes = 0;
-    let from = rowKey(0);
+    let from = FIRST_ROW_KEY;
     while (cursor.seek(from) && isAtRow(cursor)) {
       const usage = cursor.key().slice(0, USAGE_KEY_BYTES);
       bytes += this.#usedBytes(usage);
@@ -136,22 +159,45 @@ export class IdempotencyRecords {
     for (const key of keys) this.#database.delete("meta", key);
   }
 
-  #clock(): Clock | null {
+  /** Reads the summary again if anything other than `add` has changed the bucket. */
+  #currentSummary(): Summary {
+    const version = this.#database.metaVersion();
+    if (this.#summary?.version === version) return this.#summary;
     const value = this.#database.get("meta", PREFIX);
-    return value === undefined ? null : (decodeCbor(value) as Clock);
+    const first = this.#firstRow();
+    this.#summary = {
+      version,
+      clock: value === undefined ? null : (decodeCbor(value) as Clock),
+      oldestGeneration: first === null ? Number.POSITIVE_INFINITY : generationIn(first),
+      usageKey: FIRST_ROW_KEY,
+      usedBytes: 0,
+    };
+    return this.#summary;
+  }
+
+  /** Returns the summary with the total of this user in the current generation. */
+  #summaryFor(hashes: Uint8Array): Summary {
+    const summary = this.#currentSummary();
+    const key = rowKey(generationOf(this.#ticks()), hashes, USER_HASH_BYTES);
+    if (!equalBytes(key, summary.usageKey)) {
+      summary.usedBytes = this.#usedBytes(key);
+      summary.usageKey = key;
+    }
+    return summary;
   }
 
   #ticks(): number {
-    return this.#clock()?.[0] ?? 0;
+    return this.#currentSummary().clock?.[0] ?? 0;
   }
 
   #valueAt(hashes: Uint8Array, ticks: number): Uint8Array | undefined {
-    const id = hashes.subarray(0, ID_BYTES);
     const generation = generationOf(ticks);
-    return (
-      this.#database.get("meta", rowKey(generation, id)) ??
-      this.#database.get("meta", rowKey(generation - 1, id))
-    );
+    return this.#valueIn(generation, hashes) ?? this.#valueIn(generation - 1, hashes);
+  }
+
+  #valueIn(generation: number, hashes: Uint8Array): Uint8Array | undefined {
+    if (generation < this.#currentSummary().oldestGeneration) return undefined;
+    return this.#database.get("meta", rowKey(generation, hashes, ID_BYTES));
   }
 
   #usedBytes(key: Uint8Array): number {
@@ -159,19 +205,24 @@ export class IdempotencyRecords {
     return value === undefined ? 0 : (decodeCbor(value) as number);
   }
 
-  #deleteExpired(ticks: number, rowsMax: number): void {
+  /** Returns the generation of the last row that it has seen. No remaining row has an earlier one. */
+  #deleteExpired(ticks: number, rowsMax: number): number {
     const oldestValid = generationOf(ticks) - 1;
+    let generation = 0;
     for (let count = 0; count < rowsMax; count++) {
       const key = this.#firstRow();
-      if (key === null || generationIn(key) >= oldestValid) return;
+      if (key === null) break;
+      generation = generationIn(key);
+      if (generation >= oldestValid) break;
       this.#database.delete("meta", key);
     }
+    return generation;
   }
 
   /** Returns the key of the first row of the oldest generation. */
   #firstRow(): Uint8Array | null {
     const cursor = this.#database.cursor("meta");
-    return cursor.seek(rowKey(0)) && isAtRow(cursor) ? cursor.key().slice() : null;
+    return cursor.seek(FIRST_ROW_KEY) && isAtRow(cursor) ? cursor.key().slice() : null;
   }
 
   #forEach(visit: (key: Uint8Array, value: Uint8Array) => void): void {
@@ -187,7 +238,7 @@ export function isAttempt(hashes: Uint8Array): boolean {
 }
 
 function requestHashOf(hashes: Uint8Array): Uint8Array {
-  return hashes.subarray(ID_BYTES, HASHES_BYTES);
+  return copyPart(hashes, ID_BYTES, HASHES_BYTES);
 }
 
 /** Generations begin with 1, so that each has a predecessor. */
@@ -196,15 +247,16 @@ function generationOf(ticks: number): number {
 }
 
 function generationIn(key: Uint8Array): number {
-  return numberOf(key.subarray(PREFIX.length, PREFIX.length + 8));
+  return numberOf(copyPart(key, PREFIX.length, ID_AT));
 }
 
-function rowKey(generation: number, id: Uint8Array = EMPTY_BYTES): Uint8Array {
-  return concatBytes([PREFIX, uint64Bytes(generation), id]);
-}
-
-function usageKey(ticks: number, hashes: Uint8Array): Uint8Array {
-  return rowKey(generationOf(ticks), hashes.subarray(0, USER_HASH_BYTES));
+/** Returns the key of a record or of a user's total, which ends with the first `idBytes` of the hashes. */
+function rowKey(generation: number, hashes: Uint8Array, idBytes: number): Uint8Array {
+  const key = new Uint8Array(ID_AT + idBytes);
+  key.set(PREFIX);
+  key.set(uint64Bytes(generation), PREFIX.length);
+  copyRange(hashes, 0, idBytes, key, ID_AT);
+  return key;
 }
 
 function isAtRow(cursor: Cursor): boolean {

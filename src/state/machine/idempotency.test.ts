@@ -1,4 +1,4 @@
-import { expect, test } from "bun:test";
+import { expect, spyOn, test } from "bun:test";
 import fc from "fast-check";
 import {
   AppliedWriteError,
@@ -275,4 +275,65 @@ test("the size covers all users and generations, and deleting the records spares
     0,
     KEY,
   ]);
+});
+
+test("a member that keeps running has the same answers and rows as one that restarts before each step", () => {
+  const step = fc.record({
+    action: fc.constantFrom("write", "write", "write", "tick", "commit", "deleteAll"),
+    key: fc.nat(5),
+    user: fc.nat(2),
+    ticks: fc.constantFrom(1, 40, 81),
+  });
+  const replay = (steps, restarts) => {
+    const database = openTestDatabase();
+    let records = new IdempotencyRecords(database);
+    let second = 0;
+    return steps.map(({ action, key, user, ticks }) => {
+      if (restarts) records = new IdempotencyRecords(database);
+      const hashes = hashesOf(key, user);
+      const seen = [records.find(hashes), records.willFind(hashes), records.stamp()];
+      if (action === "write" && seen[0] === null) records.add(hashes, [0, second]);
+      if (action === "tick") for (let i = 0; i < ticks; i++) records.noteSecond(++second, 0);
+      if (action === "commit") database.commitNow();
+      if (action === "deleteAll") records.deleteAll();
+      database.forEach("meta", (name, value) => seen.push(name.toHex() + value.toHex()));
+      return seen;
+    });
+  };
+  const property = fc.property(fc.array(step, { minLength: 20, maxLength: 40 }), (steps) => {
+    expect(replay(steps, false)).toEqual(replay(steps, true));
+  });
+  fc.assert(property, { numRuns: runs(80) });
+});
+
+test("the records and the clock of a received snapshot count at once", () => {
+  const [database, received] = [openTestDatabase(), openTestDatabase()];
+  const [records, theirs] = [database, received].map((each) => new IdempotencyRecords(each));
+  theirs.add(hashesOf(1), [0]);
+  theirs.noteSecond(1, 0);
+  received.commitNow();
+  database.put("meta", KEY, KEY);
+  expect(records.find(hashesOf(1))).toBeNull();
+  database.suspend(() => database.replaceBy(received));
+  expect([records.find(hashesOf(1))?.outcome, records.stamp()]).toEqual([[0], uint64Bytes(1)]);
+});
+
+test("each write deletes expired rows until none is left", () => {
+  const { records, tick, rowCount } = openRecords();
+  for (let i = 0; i < 265; i++) records.add(hashesOf(i >> 1, i % 2), [0]);
+  tick(160);
+  const counts = [1, 2, 3, 4].map((key) => {
+    records.add(hashesOf(key), [0]);
+    return rowCount();
+  });
+  expect(counts).toEqual([10, 7, 5, 6]);
+});
+
+test("a write after another one reads only the place of its own record", () => {
+  const { fixture, putOnce } = setup();
+  putOnce(hashesOf(1));
+  using get = spyOn(fixture.database, "get");
+  using cursor = spyOn(fixture.database, "cursor");
+  putOnce(hashesOf(2));
+  expect([get.mock.calls.length, cursor.mock.calls.length]).toEqual([1, 0]);
 });
