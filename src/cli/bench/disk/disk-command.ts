@@ -74,13 +74,15 @@ async function runAll(
   let note = "preparing the file";
   const work = async () => {
     try {
+      // The runtime aborts if it has no memory for a thread, so no file may exist yet.
+      await jobs.start(plan.jobs);
       await scratch.make(plan.jobs, () => jobs.isStopped, !plan.isSinglePass);
-      await jobs.start(scratch.files.map((file) => file.path));
+      const paths = scratch.files.map((file) => file.path);
       measuringSinceMs = performance.now();
       for (const series of plan.series) {
         if (jobs.isStopped) break;
         note = seriesName(series);
-        results.push(await jobs.run(series, plan.fileBytes));
+        results.push(await jobs.run(series, paths, plan.fileBytes));
       }
     } catch (error) {
       throw new ExitError(1, diskFailureText(error));

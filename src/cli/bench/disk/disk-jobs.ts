@@ -15,7 +15,7 @@ const THREAD_ENTRY = Bun.isStandaloneExecutable
 const PROCESS_BYTES = 24 << 20;
 const THREAD_BYTES = 4.5 * 2 ** 20;
 
-/** Returns an error text if the system would kill the process, which would leave its files behind. */
+/** Returns an error text if the system would kill the process for the memory of its threads. */
 export function memoryRefusal(limitBytes: number, jobs: number): string | null {
   const jobsMax = Math.max(1, Math.floor((limitBytes - PROCESS_BYTES) / THREAD_BYTES));
   if (limitBytes === 0 || jobs <= jobsMax) return null;
@@ -33,30 +33,30 @@ export interface SeriesResult {
 }
 
 export class DiskJobs {
-  readonly #jobs: { worker: Worker; path: string; written: Float64Array }[] = [];
+  readonly #jobs: { worker: Worker; written: Float64Array }[] = [];
   readonly #stop = new Int32Array(new SharedArrayBuffer(4));
 
   get isStopped(): boolean {
     return Atomics.load(this.#stop, 0) !== 0;
   }
 
-  /** Starts a thread for each file, and waits until all are ready. */
-  async start(paths: readonly string[]): Promise<void> {
-    for (const path of paths) {
-      if (this.isStopped) return;
+  /** Starts the threads, and waits until all are ready. */
+  async start(count: number): Promise<void> {
+    while (this.#jobs.length < count && !this.isStopped) {
       const worker = new Worker(THREAD_ENTRY, { smol: true });
-      this.#jobs.push({ worker, path, written: new Float64Array(new SharedArrayBuffer(8)) });
+      this.#jobs.push({ worker, written: new Float64Array(new SharedArrayBuffer(8)) });
       await nextMessage(worker);
     }
   }
 
-  /** Runs a series in all jobs. If one fails, the others stop, and its error is thrown. */
-  async run(series: Series, fileBytes: number): Promise<SeriesResult> {
+  /** Runs a series in all jobs, each on its own file. If one fails, the others stop, and its error is thrown. */
+  async run(series: Series, paths: readonly string[], fileBytes: number): Promise<SeriesResult> {
     const latencies = new LatencyRecorder();
     const writes = new LatencyRecorder();
     const beganMs = performance.now();
     let failure: string | undefined;
-    const runs = this.#jobs.map(async ({ worker, path, written }) => {
+    const runs = this.#jobs.map(async ({ worker, written }, job) => {
+      const path = paths[job]!;
       worker.postMessage({ series, path, fileBytes, stop: this.#stop, written } satisfies JobOrder);
       const result = await nextMessage<JobResult | string>(worker);
       if (typeof result === "string") {

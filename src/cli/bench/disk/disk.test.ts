@@ -98,11 +98,12 @@ test("every kind of series does its work on files that are gone afterwards", asy
   expect(readdirSync(directory)).toHaveLength(2);
   expect(scratch.files.map((file) => file.sizeBytes())).toEqual([fileBytes, fileBytes]);
   const jobs = new DiskJobs();
-  await jobs.start(scratch.files.map((file) => file.path));
+  await jobs.start(2);
+  const paths = scratch.files.map((file) => file.path);
   const kinds = ["append-prepared", "page-write", "page-read", "append-growing"] as const;
   for (const kind of kinds) {
     const series = { kind, blockBytes: 4096, durationMs: 20 };
-    const result = await jobs.run(series, fileBytes);
+    const result = await jobs.run(series, paths, fileBytes);
     expect(result.operations).toBeGreaterThan(0);
     expect(result.elapsedMs).toBeGreaterThanOrEqual(19);
     expect(result.writes.count).toBe(kind === "page-read" ? 0 : result.operations);
@@ -120,9 +121,9 @@ test("a stopped run prepares and measures no further", async () => {
   expect(scratch.files[0]!.sizeBytes()).toBe(0);
   const series = { kind: "append-prepared", blockBytes: 300, durationMs: 60_000 } as const;
   const jobs = new DiskJobs();
-  await jobs.start([scratch.files[0]!.path]);
+  await jobs.start(1);
   jobs.stop();
-  const result = await jobs.run(series, 1 << 30);
+  const result = await jobs.run(series, [scratch.files[0]!.path], 1 << 30);
   jobs.close();
   expect(result.operations).toBe(0);
   scratch.remove();
@@ -132,9 +133,10 @@ test("a job that fails stops the others", async () => {
   const scratch = new ScratchFiles(new BunDisk(), directory, 4096);
   await scratch.make(1, () => false);
   const jobs = new DiskJobs();
-  await jobs.start([scratch.files[0]!.path, join(directory, "missing")]);
+  await jobs.start(2);
+  const paths = [scratch.files[0]!.path, join(directory, "missing")];
   const series = { kind: "append-prepared", blockBytes: 300, durationMs: Infinity } as const;
-  await expect(jobs.run(series, 4096)).rejects.toThrow("missing");
+  await expect(jobs.run(series, paths, 4096)).rejects.toThrow("missing");
   jobs.close();
   scratch.remove();
 });
