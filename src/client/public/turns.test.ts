@@ -91,26 +91,27 @@ test("a waiting transaction does not hold back others that overlap only with it"
     expect(perSecond).toBeGreaterThan(750);
   }));
 
-test("the producers of a queue do not wait for its consumers", () =>
+test("the producers and the consumers of a queue do not wait for each other", () =>
   simulate(async (kv, store) => {
     await fillQueue(kv);
     let next = 1000;
-    const [, producers] = await Promise.all([
-      contend(kv, store, 4, () => dequeue, 100),
-      contend(kv, store, 4, () => addTo(["queue", next++]), 100),
+    const [consumers, producers] = await Promise.all([
+      contend(kv, store, 4, () => slowly(store, 10, dequeue), 200),
+      contend(kv, store, 4, () => addTo(["queue", next++]), 200),
     ]);
     expect(producers.longestMs).toBeLessThanOrEqual(6);
+    expect(consumers.longestMs).toBeLessThan(80);
   }));
 
 test("a transaction on many keys is not overtaken forever", () =>
   simulate(async (kv, store) => {
     const keys = ["a", "b", "c"];
-    const loops = contend(kv, store, 3, (at) => slowly(store, 20 + at, addTo(keys[at])), 1500);
-    const rivals = contend(kv, store, 3, (at) => slowly(store, 30 + at, addTo(keys[at])), 1500);
+    const workOf = (at) => slowly(store, 20 + at, addTo(keys[at % keys.length]));
+    const loops = contend(kv, store, 12, workOf, 1500);
     await pause(store.clock, 100);
     const wide = kv.transaction(slowly(store, 50, addTo(...keys)));
     expect(await durationMs(store, wide)).toBeLessThan(800);
-    await Promise.all([loops, rivals]);
+    await loops;
   }));
 
 test.each([
