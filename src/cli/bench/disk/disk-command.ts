@@ -3,6 +3,7 @@
  * fast enough.
  */
 import { boolFlag, type Command, ExitError, stringFlag } from "../../args/index.ts";
+import { strictCommitLimitKib } from "../../runtime-setup.ts";
 import { ASCII_FLAG, type BenchContext, styleOf } from "../context.ts";
 import { badFlag, countFlag } from "../number-flags.ts";
 import { INTERRUPTED_STATUS, superviseRun } from "../supervise-run.ts";
@@ -48,7 +49,7 @@ export const diskCommand: Command<BenchContext> = {
     const space = spaceBelow(plan.directory);
     const refusal =
       spaceRefusal(space.freeBytes, plan.fileBytes * plan.jobs) ??
-      memoryRefusal(process.constrainedMemory(), plan.jobs);
+      memoryRefusal(process.constrainedMemory(), plan.jobs, strictCommitLimitKib());
     if (refusal !== null) badFlag(refusal);
     const isJson = flags.flag("json");
     const style = styleOf(context, flags);
@@ -74,7 +75,6 @@ async function runAll(
   let note = "preparing the file";
   const work = async () => {
     try {
-      // The runtime aborts if it has no memory for a thread, so no file may exist yet.
       await jobs.start(plan.jobs);
       await scratch.make(plan.jobs, () => jobs.isStopped, !plan.isSinglePass);
       const paths = scratch.files.map((file) => file.path);

@@ -14,11 +14,21 @@ const THREAD_ENTRY = Bun.isStandaloneExecutable
 /** Measured memory of the process without jobs, and of the thread of a job. */
 const PROCESS_BYTES = 24 << 20;
 const THREAD_BYTES = 4.5 * 2 ** 20;
+/** A strict commit limit also counts the memory that the runtime only reserves. */
+const RESERVED_PER_USED_BYTE = 8;
 
 /** Returns an error text if the system would kill the process for the memory of its threads. */
-export function memoryRefusal(limitBytes: number, jobs: number): string | null {
+export function memoryRefusal(
+  groupBytes: number,
+  jobs: number,
+  commitLimitKib: number | null = null,
+): string | null {
+  const limitBytes = Math.min(
+    groupBytes || Infinity,
+    ((commitLimitKib ?? Infinity) * 1024) / RESERVED_PER_USED_BYTE,
+  );
   const jobsMax = Math.max(1, Math.floor((limitBytes - PROCESS_BYTES) / THREAD_BYTES));
-  if (limitBytes === 0 || jobs <= jobsMax) return null;
+  if (jobs <= jobsMax) return null;
   return `each job has a thread, and the memory limit has room for ${jobsMax} of them; choose fewer jobs`;
 }
 

@@ -86,6 +86,7 @@ test("more jobs than fit into the memory limit are rejected before a file is cre
     null,
     null,
   ]);
+  expect(memoryRefusal(0, 64, 1 << 20)).toContain("has room for 23");
   using _ = spyOn(process, "constrainedMemory").mockReturnValue(128 << 20);
   const run = diskCommand.run({ disk: new BunDisk() }, flags(directory, "--size=64K", "--jobs=24"));
   await expect(run).rejects.toThrow("has room for 23");
