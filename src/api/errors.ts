@@ -60,8 +60,8 @@ export class EtcdError {
 export class RelayedError extends EtcdError {
   readonly #cause: EtcdError;
 
-  constructor(cause: EtcdError) {
-    super(GrpcCode.Unknown, cause.message);
+  constructor(cause: EtcdError, message: string = cause.message) {
+    super(GrpcCode.Unknown, message);
     this.#cause = cause;
   }
 

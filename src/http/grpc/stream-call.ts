@@ -8,11 +8,13 @@ import {
   EtcdError,
   GrpcCode,
   isEndless,
+  type RangeRequest,
   type RequestStream,
   type StreamCall,
 } from "../../api/index.ts";
 import { assert } from "../../base/assert.ts";
 import { budget } from "../../base/budget.ts";
+import { copyBytes } from "../../base/bytes.ts";
 import type { Background } from "../../io/index.ts";
 import { ErrorCode, type Http2Stream, type StreamConsumer } from "../http2/index.ts";
 import { CallCore, type CallServer } from "./call-core.ts";
@@ -46,7 +48,7 @@ export class StreamServerCall
   #isSuspended = false;
   #started = false;
   #chunkEnded = false;
-  /** The request of a RangeStream, for the log of denials. Its service copies the keys in place before it waits. */
+  /** The range of a RangeStream, for the log of denials. */
   #range: unknown = null;
 
   constructor(stream: Http2Stream, plan: CallPlan, server: CallServer, peer: GrpcPeer) {
@@ -307,7 +309,10 @@ export class StreamServerCall
     const request = this.#waiting[0];
     this.#waiting = [];
     if (!core.start()) return;
-    if (method.path === "/etcdserverpb.KV/RangeStream") this.#range = request;
+    if (method.path === "/etcdserverpb.KV/RangeStream") {
+      const { key, range_end } = request as RangeRequest;
+      this.#range = { key: copyBytes(key), range_end: copyBytes(range_end) };
+    }
     if (method.kind === "serverStream") {
       method.handler(request as never, this as StreamCall<never>);
     }

@@ -3,7 +3,12 @@
  * caller may see it.
  */
 import { Hono } from "hono";
-import { type CallContext, EtcdError, type TopReport } from "../../api/index.ts";
+import {
+  type CallContext,
+  EtcdError,
+  type RejectionObserver,
+  type TopReport,
+} from "../../api/index.ts";
 import type { Clock } from "../../io/index.ts";
 import type { ConnectionInfo, RequestInfo } from "../fetch/fetch-handler.ts";
 import type { Part } from "../fetch/part.ts";
@@ -29,9 +34,11 @@ export function topCaller(
   return { context, isTrusted: isVerified || OWN_MACHINE.test(peerAddress) };
 }
 
-export function debugTopPart(clock: Clock, readTop: ReadTop): Part {
+export function debugTopPart(clock: Clock, readTop: ReadTop, rejections?: RejectionObserver): Part {
   const part: Part = new Hono();
-  return part.get("/debug/top", ({ req, env }) => debugTopPage(req.raw, env, clock, readTop));
+  return part.get("/debug/top", ({ req, env }) =>
+    debugTopPage(req.raw, env, clock, readTop, rejections),
+  );
 }
 
 async function debugTopPage(
@@ -39,13 +46,17 @@ async function debugTopPage(
   info: RequestInfo,
   clock: Clock,
   readTop: ReadTop,
+  rejections: RejectionObserver | undefined,
 ): Promise<Response> {
   const context = pageContext(request, info, () => clock.monotonicMs());
   if (context instanceof EtcdError) return errorResponse(context);
   const report = await new Promise<TopReport | EtcdError>((done) =>
     readTop(topCaller(context, info), done),
   );
-  if (report instanceof EtcdError) return errorResponse(report);
+  if (report instanceof EtcdError) {
+    rejections?.note("GET /debug/top", context, report);
+    return errorResponse(report);
+  }
   const type = "application/json; charset=utf-8";
   return sizedResponse(`${JSON.stringify(report)}\n`, 200, { "Content-Type": type });
 }

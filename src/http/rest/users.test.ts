@@ -42,7 +42,11 @@ function open() {
   });
   /** Returns the context of the request's calls, or its error. */
   function serve(authorization, signal) {
-    const request = { headers: new Headers(authorization && { authorization }), signal };
+    const request = {
+      url: "http://a/",
+      headers: new Headers(authorization && { authorization }),
+      signal,
+    };
     return users
       .serve(request, { peerName: "certificate" }, (context) => context)
       .catch((error) => error);

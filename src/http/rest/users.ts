@@ -4,7 +4,7 @@
  */
 import {
   type CallContext,
-  type EtcdError,
+  EtcdError,
   errAuthFailed,
   errAuthNotEnabled,
   errAuthOldRevision,
@@ -67,7 +67,8 @@ export class Users {
           : contextOf(info, null, { user: await this.#verify(info, credentials, request) });
       return await act(context);
     } catch (error) {
-      if (context !== undefined) reportFailure(this.#parts, routeOf(request), context, error);
+      if (context !== undefined && error instanceof EtcdError)
+        reportFailure(this.#parts, routeOf(request), context, error);
       if (!UNKNOWN_CALLER.includes(error as EtcdError)) throw error;
       const text = error === errUserEmpty ? "a user name and password are required" : `${error}`;
       throw new Refusal(401, text.replace("etcdserver: ", ""), {
@@ -105,8 +106,12 @@ export class Users {
   ): Promise<VerifiedUser | null> {
     const { signal } = request;
     const [, name, password] = /^([^:]*):(.*)$/s.exec(utf8Text(base64Bytes(credentials))) ?? [];
-    if (name === undefined) throw errAuthFailed;
-    const { auth } = pacedClient(this.#parts, contextOf(info, null, undefined));
+    const anonymous = contextOf(info, null, undefined);
+    if (name === undefined) {
+      reportFailure(this.#parts, routeOf(request), anonymous, errAuthFailed);
+      throw errAuthFailed;
+    }
+    const { auth } = pacedClient(this.#parts, anonymous);
     const login: Login = { user: null };
     try {
       for (let logins = 0; logins < LOGINS_MAX && login.user === null; logins++) {
@@ -115,11 +120,13 @@ export class Users {
       }
     } catch (error) {
       if (error === errAuthNotEnabled) return null;
-      if ((error as EtcdError).message !== errRequestTooManyRequests.message) throw error;
+      const { code, message } = errRequestTooManyRequests;
+      if (!(error instanceof EtcdError) || error.code !== code || error.message !== message)
+        throw error;
       throw new Refusal(429, "too many requests to log in; retry later", { "Retry-After": "10" });
     }
     if (login.user !== null) return login.user;
-    this.#parts.rejections?.note(routeOf(request), info.peerAddress, errUsersKeepChanging);
+    reportFailure(this.#parts, routeOf(request), anonymous, errUsersKeepChanging);
     throw errUsersKeepChanging;
   }
 }

@@ -32,6 +32,7 @@ export class MemberLocks implements LockService {
 
   unlock(request: UnlockRequest, call: UnaryCall<UnlockResponseInit>): void {
     const key = copyBytes(request.key);
+    call.keepRequest?.({ key });
     serveRecipe(this.#parts, call, async (client) => {
       const { header } = await client.kv.deleteRange({ key });
       call.succeed({ header });

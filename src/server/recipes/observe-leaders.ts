@@ -9,6 +9,7 @@ import {
   GrpcCode,
   type KeyValue,
   type LeaderResponseInit,
+  RelayedError,
   type StreamCall,
   WatchCreateRequestFilterType,
 } from "../../api/index.ts";
@@ -17,7 +18,7 @@ import { CompactedHistoryError, type EtcdClient, firstOf, watchOnce } from "../.
 import { type RecipeParts, serveRecipe } from "./serve-recipe.ts";
 
 /** etcd gives no reason either. */
-const errClosedEarly = new EtcdError(GrpcCode.Unknown, "election: observe closed early");
+const CLOSED_EARLY = "election: observe closed early";
 
 export function observeLeaders(
   parts: RecipeParts,
@@ -42,7 +43,7 @@ export function observeLeaders(
         if (!(error instanceof EtcdError)) throw error;
         if (signal.aborted) throw errContextCanceled;
         // The missed events were compacted, but the current leader can still be found.
-        if (!(error instanceof CompactedHistoryError)) throw errClosedEarly;
+        if (!(error instanceof CompactedHistoryError)) throw new RelayedError(error, CLOSED_EARLY);
       }
     }
   });
@@ -84,5 +85,5 @@ async function firstPut(
   for await (const { events } of watchOnce(client, create, { signal })) {
     if (events.length > 0) return events[0]!.kv!;
   }
-  throw errClosedEarly;
+  throw new EtcdError(GrpcCode.Unknown, CLOSED_EARLY);
 }

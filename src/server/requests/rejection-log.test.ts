@@ -1,4 +1,4 @@
-import { expect, test } from "bun:test";
+import { expect, spyOn, test } from "bun:test";
 import {
   errAuthFailed,
   errCompacted,
@@ -13,6 +13,7 @@ import {
   RelayedError,
 } from "../../api/index.ts";
 import { EMPTY_BYTES, utf8, utf8Text } from "../../base/bytes.ts";
+import { warningPrinter } from "../../client/embed/member-log.ts";
 import { NOT_LOGGED_IN } from "../../client/index.ts";
 import { RecordingLogger } from "../../io/testing/recording-logger.ts";
 import { SimClock } from "../../io/testing/sim-clock.ts";
@@ -100,4 +101,17 @@ test("every call that fails at the memory limit is counted, also behind another 
   // The budgets of the listeners count their own rejections.
   log.note(PUT, "10.0.0.1:7", errUnreadResponses);
   expect(memory.refusedCount).toBe(60);
+});
+
+test("a program that uses `open` prints none of these lines", () => {
+  const { log, logger } = open();
+  for (const error of [errAuthFailed, errInvalidAuthToken, errPermissionDenied, errMemoryFull])
+    log.note(PUT, from(), error);
+  log.note("/etcdserverpb.KV/Range", from(), errPermissionDenied);
+  const messages = logger.lines.map(({ message }) => message);
+  expect(new Set(messages).size).toBe(5);
+  using warn = spyOn(console, "warn").mockImplementation(() => {});
+  const print = warningPrinter();
+  for (const msg of [...messages, "other"]) print(JSON.stringify({ level: "warn", msg }));
+  expect(warn.mock.calls).toEqual([["cairn-kv: other"]]);
 });

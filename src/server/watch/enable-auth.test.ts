@@ -33,3 +33,18 @@ test.each([
     expect(received).toEqual([outcome]);
   },
 );
+
+test("a watcher that loses its permission is reported with its key", () => {
+  const access = {
+    identify: () => ({ userName: "ann" }),
+    refuse: () => null,
+    refuseUser: () => errPermissionDenied,
+  };
+  const noted = [];
+  const rejections = { note: (_method, _caller, error, { key }) => noted.push([error, key]) };
+  const fixture = new WatchFixture({ access, rejections });
+  fixture.open().request({ create_request: { key: utf8("k") } });
+  fixture.server.review(null);
+  fixture.settle();
+  expect(noted).toEqual([[errPermissionDenied, utf8("k")]]);
+});

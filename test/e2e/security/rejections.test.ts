@@ -126,6 +126,54 @@ test("the HTTP API logs each rejected request once", async () => {
   ]);
 });
 
+test("every route of the HTTP API keeps its status while a denial is logged", async () => {
+  const routes = [
+    ["GET /kv/a"],
+    ["DELETE /kv/b"],
+    ["POST /increment/c"],
+    ["POST /txn", '{"then":[{"get":"d"}]}'],
+  ];
+  for (const [user, status, headers] of [
+    ["json", 403, { authorization: token }],
+    ["", 401, {}],
+  ]) {
+    for (const [route, body] of routes) {
+      const [method, path] = route.split(" ");
+      expect((await fetch(member.url + path, { method, body, headers })).status, route).toBe(
+        status,
+      );
+    }
+    for (const key of "abcd") await member.awaitLine({ user, key });
+  }
+});
+
+test("calls that are expected to fail are not logged, unlike denied pages and observers", async () => {
+  const root = (await member.post("auth/authenticate", { name: "root", password: "hunter2" }))
+    .token;
+  await member.post("auth/user/add", { name: "part", password: "hunter2" }, root);
+  await member.post("auth/role/add", { name: "part" }, root);
+  await member.post("auth/role/grant", { name: "part", perm: { key: btoa("own") } }, root);
+  await member.post("auth/user/grant", { user: "part", role: "part" }, root);
+  const own = (await member.post("auth/authenticate", { name: "part", password: "hunter2" })).token;
+  const headers = { authorization: own };
+  expect((await fetch(`${member.url}/kv/?tree`, { headers })).status).toBe(200);
+  await member.post("kv/range", { key: btoa("health") }, own);
+  await using doctor = connect(member.url, { timeout: WAIT_MS });
+  await expect(doctor.etcd.authenticate({ name: "root", password: "" })).rejects.toThrow(
+    "authentication failed",
+  );
+  await member.post("election/observe", { name: btoa("e") }, own);
+  await fetch(`${member.url}/debug/top`, { headers });
+  await member.awaitLine({ user: "part", method: "GET /debug/top" });
+  const lines = member
+    .lines()
+    .filter(({ level, user }) => level === "warn" && ["part", "root"].includes(user));
+  expect(lines.map(({ method }) => method)).toEqual([
+    "/v3electionpb.Election/Observe",
+    "GET /debug/top",
+  ]);
+});
+
 test("a ninth snapshot download is logged with its limit", async () => {
   const { url, post, awaitLine } = await startMember();
   await post("kv/put", { key: btoa("a"), value: btoa("v".repeat(1e6)) });
@@ -166,3 +214,26 @@ long.test(
     }
   },
 );
+
+test("an unread response may exceed its share, and an HTTP request beyond the free memory is logged", async () => {
+  const { url, post, awaitLine } = await startMember("--memory-limit=512MiB");
+  await post("kv/put", { key: btoa("a"), value: btoa("v".repeat(1e6)) });
+  const session = connectHttp2(url).on("error", () => {});
+  try {
+    const get = [0x0a, 1, 0x61];
+    const call = async (method) =>
+      (await callWithoutReading(session, `/etcdserverpb.KV/${method}`, get)).headers["grpc-status"];
+    // The fixed share alone would reject the 35th.
+    for (let count = 0; count < 40; count++) expect(await call("Range")).toBeUndefined();
+    while ((await call("Range")) === undefined);
+    await until(async () => {
+      const stream = session.request({ ":path": "/version?secret" }).resume();
+      await new Promise((resolve) => stream.on("error", () => {}).on("close", resolve));
+      if (stream.rstCode === 0) await call("Range");
+      return stream.rstCode !== 0;
+    });
+    await awaitLine({ msg: "rejected a request because of a limit", method: "GET /version" });
+  } finally {
+    session.destroy();
+  }
+});

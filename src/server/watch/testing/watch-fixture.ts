@@ -26,7 +26,7 @@ import {
 } from "../../../mvcc/testing/change-source-model.ts";
 import { WatchHub } from "../../../mvcc/watch/index.ts";
 import { MemberWatches } from "../member-watches.ts";
-import type { WatchAccess, WatchServiceLimits } from "../watch-limits.ts";
+import type { WatchAccess, WatchServiceLimits, WatchServiceParts } from "../watch-limits.ts";
 import { WatchTimes } from "../watch-times.ts";
 
 const CONTEXT: CallContext = {
@@ -167,6 +167,7 @@ export class FakeWatchCall implements StreamCall<WatchResponseInit>, RequestStre
 export interface WatchServerSetup {
   readonly limits?: Partial<WatchServiceLimits>;
   readonly access?: WatchAccess;
+  readonly rejections?: WatchServiceParts["rejections"];
   readonly refuseAnswer?: () => EtcdError | null;
 }
 
@@ -195,7 +196,7 @@ export class WatchFixture {
         refuse: () => null,
         refuseUser: () => null,
       },
-      rejections: { note: () => {} },
+      rejections: setup.rejections ?? { note: () => {} },
       memory: {
         refuse: () => null,
         refuseAnswer: setup.refuseAnswer ?? (() => null),
