@@ -167,15 +167,15 @@ test("the turns of a transaction that awaits its own rival do not keep growing",
 
 test("a rival's deletion of a missing key causes no conflict", () =>
   simulate(async (kv) => {
+    let attempts = 0;
     const work = (own, other) => async (t) => {
+      attempts++;
       await Promise.all([t.get(own), t.get("missing")]);
       t.delete("missing");
       t.put(other, "");
     };
-    await Promise.all([
-      kv.transaction(work("a", "c"), { tries: 1 }),
-      kv.transaction(work("b", "a"), { tries: 1 }),
-    ]);
+    await Promise.all([kv.transaction(work("a", "c")), kv.transaction(work("b", "a"))]);
+    expect(attempts).toBe(2);
   }));
 
 test("a signal and the closing of the client end a wait, and nothing is written", () =>
@@ -241,8 +241,17 @@ test("three attempts run and may commit after the timeout", () =>
 test("the timeout cuts a wait short, and the attempt still commits", () =>
   simulate(async (kv, store) => {
     await holdTurn(kv, () => new Promise(() => {}));
-    const rival = kv.transaction(addTo("a"), { timeout: 20, tries: 1 });
+    const rival = kv.transaction(addTo("a"), { timeout: 20 });
     expect(await durationMs(store, rival)).toBeWithin(20, 26);
+  }));
+
+test("a transaction with a single attempt commits ahead of a slow rival", () =>
+  simulate(async (kv, store) => {
+    const { done } = await holdTurn(kv, () => pause(store.clock, 80));
+    const single = kv.transaction(addTo("a"), { tries: 1 });
+    expect(await durationMs(store, single)).toBeLessThanOrEqual(6);
+    await done;
+    expect((await kv.get("a")).json()).toBe(2);
   }));
 
 test.each([1, 3])(
