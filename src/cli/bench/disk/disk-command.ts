@@ -43,7 +43,7 @@ export const diskCommand: Command<BenchContext> = {
     if (!context.disk.isDirectory(plan.directory)) {
       const advice = `; instead of a job file, use options such as ${FIO_EXAMPLE}`;
       badFlag(
-        `${plan.directory} is not a directory${context.disk.exists(plan.directory) ? advice : ""}`,
+        `${plan.directory} is not a directory${context.disk.exists(plan.directory) ? advice : "; create it first"}`,
       );
     }
     const space = spaceBelow(plan.directory);
