@@ -169,3 +169,13 @@ test("a delayed first renewal comes on time, and its silence ends the lease earl
   clock.advance(29_000);
   expect(isOver).toBe(true);
 });
+
+test("a sleep while the stream is being opened ends the delay of the first renewal", async () => {
+  const [clock, ttls] = [new SleepyClock(), [60]];
+  const listener = { onRenewed() {}, onEnd() {} };
+  keepLeaseAlive(answering(clock, ttls), 7n, listener, { lifeMs: 60_000, firstRenewalMs: 20_000 });
+  clock.sleptMs = 55_000;
+  clock.advance(1000);
+  await Promise.resolve();
+  expect(ttls).toEqual([]);
+});
