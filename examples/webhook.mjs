@@ -14,8 +14,8 @@ export async function handler(event) {
   const isNew = await kv.transaction(async (t) => {
     const [seen, total] = await Promise.all([t.get(["seen", id]), t.get("total")]);
     if (seen) return false;
-    // The TTL must outlast the sender's retries. A store holds about 90,000 records, so 6 h suit three webhooks a second.
-    t.put(["seen", id], "", { ttl: "6h" });
+    // The TTL must outlast the sender's retries. A store holds about 90,000 records, so 4 h suit three webhooks a second.
+    t.put(["seen", id], "", { ttl: "4h" });
     // All webhooks conflict on this key, which limits their rate.
     t.put("total", { json: (total?.json() ?? 0) + amount });
     return true;

@@ -1,6 +1,6 @@
 /**
  * The parts of `bench:open` that use a shared store as a platform for functions does. Calls arrive at random, each one
- * gets an idle instance or starts a new one, and instances are frozen between their calls.
+ * gets the instance that was used last, and instances are frozen between their calls.
  */
 import { execFileSync } from "node:child_process";
 import { copyFileSync, readFileSync } from "node:fs";
@@ -11,7 +11,7 @@ import { DrivenProgram } from "../support/driven-program.ts";
 import { repositoryDirectory } from "../support/reference.ts";
 import { report } from "./open-bucket.ts";
 
-const INSTANCES_MAX = 24;
+const INSTANCE_COUNT = 24;
 const KV = '(globalThis.kv ??= await open(process.env.STORE, { shared: true, timeout: "25s" }))';
 /** Each workload has its calls per second, and the code of a call. */
 const WORKLOADS = {
@@ -41,18 +41,10 @@ async function measureWorkload(project, name, seconds) {
   await using site = new SharedSite(project);
   using running = new DisposableStack();
   const [idle, calls, times, errors, requests] = [[], [], [], [], {}];
-  let instanceCount = 0;
   const invoke = async () => {
     const startMs = performance.now();
-    let instance = idle.pop();
-    if (instance === undefined) {
-      if (instanceCount === INSTANCES_MAX) return errors.push("no instance was free");
-      instanceCount++;
-      instance = { program: running.use(startInstance(project, site)), pids: [] };
-      await instance.program.run(
-        `{ Object.assign(globalThis, await import("${project}/webhook.mjs")); }`,
-      );
-    }
+    const instance = idle.pop();
+    if (instance === undefined) return errors.push("no instance was free");
     for (const pid of instance.pids) process.kill(pid, "SIGCONT");
     const { error } = await instance.program.attempt(`void (await ${codeOf(crypto.randomUUID())})`);
     if (error === undefined) times.push(performance.now() - startMs);
@@ -61,7 +53,13 @@ async function measureWorkload(project, name, seconds) {
     for (const pid of instance.pids) process.kill(pid, "SIGSTOP");
     idle.push(instance);
   };
-  await invoke();
+  // A platform gives each instance its own CPU time, whereas here a start would slow down all others.
+  while (idle.length < INSTANCE_COUNT) {
+    const program = running.use(startInstance(project, site));
+    await program.run(`{ Object.assign(globalThis, await import("${project}/webhook.mjs")); }`);
+    idle.push({ program, pids: [] });
+    await invoke();
+  }
   times.length = 0;
   site.bucket.onRequest = (kind) => {
     requests[kind] = (requests[kind] ?? 0) + 1;
@@ -76,11 +74,11 @@ async function measureWorkload(project, name, seconds) {
   }
   await Promise.all(calls);
   const elapsedMs = performance.now() - startMs;
-  report(`${name}, ${instanceCount} instances`, { times, errors, requests, elapsedMs });
+  report(name, { times, errors, requests, elapsedMs });
   if (name !== "webhook") return;
   const total = Number(await site.ctl("get", "total", "--print-value-only"));
-  console.log(`  the total is ${total}, and should be ${times.length + 1}`);
-  if (total !== times.length + 1) process.exitCode = 1;
+  console.log(`  the total is ${total}, and should be ${times.length + INSTANCE_COUNT}`);
+  if (total !== times.length + INSTANCE_COUNT) process.exitCode = 1;
 }
 
 /** Measures the first call of a new program while the example's records fill a store. It needs Linux. */
@@ -88,10 +86,10 @@ export async function measureStarts(project) {
   await using site = new SharedSite(project);
   const writer = await site.start();
   const fill = `{
-    const put = () => kv.put("seen/" + crypto.randomUUID().slice(0, 28), "", { ttl: "6h" });
-    for (let count = 0; count < 100; count++) await Promise.all(Array.from({ length: 100 }, put));
+    const put = () => kv.put("seen/" + crypto.randomUUID().slice(0, 28), "", { ttl: "4h" });
+    for (let count = 0; count < 400; count++) await Promise.all(Array.from({ length: 100 }, put));
   }`;
-  for (let keys = 0, error; error === undefined; keys += 10_000) {
+  for (let keys = 0, error; error === undefined; keys += 40_000) {
     await writer.run('kv.get("a")');
     await site.ctl("defrag");
     using program = startInstance(project, site);

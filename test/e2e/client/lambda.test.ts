@@ -130,7 +130,7 @@ long
     }
     const [first] = instances;
     expect(await first.invoke({ id: "e0" })).toContain("integer amount");
-    site.bucket.aheadMs = 7 * 3_600_000;
+    site.bucket.aheadMs = 5 * 3_600_000;
     expect(await first.invoke({ id: "e1", amount: 100 })).toBe("handled");
     expect([...tokens]).toEqual(["session"]);
     expect(await site.ctl("get", "total")).toBe("total\n155\n");

@@ -72,8 +72,8 @@ const FALSE_CONDITIONS = [
   [
     "8c: a condition",
     SEQUENCER,
-    "return true;\n      }\n      if (!this.#log",
-    "continue; } if (!this.#log",
+    "waiting.needsCommitAt = node.lastIndex();\n        return true;",
+    "continue;",
   ],
   ["8d: a condition", SEQUENCER, "isSettled && !isDue", "isSettled"],
   ["8e: a repeated", SEQUENCER, " || command.idempotency !== null", ""],
