@@ -1,5 +1,6 @@
 // A restored database beside the logs that a runbook can leave in --wal-dir.
 import { expect, test } from "bun:test";
+import { utf8 } from "../../base/bytes.ts";
 import { memberPaths } from "../../base/member-paths.ts";
 import { openTestDatabase } from "../../database/testing/open-test-database.ts";
 import { ETCD_LOG_BYTES } from "../../migrate/testing/etcd-log-bytes.ts";
@@ -7,9 +8,11 @@ import { ENTRY_COMMAND } from "../../raft/index.ts";
 import { newWorld, testMemberOptions } from "../../server/testing/stand-ins.ts";
 import { initialClusterOf, parseInitialCluster } from "../../state/cluster/index.ts";
 import { CommandKind, encodeCommand } from "../../state/machine/index.ts";
+import { WriteAheadLog } from "../../wal/index.ts";
 import { exportMember, inspect, restoreMember } from "../offline/index.ts";
 import { bootstrap } from "./bootstrap.ts";
 import { continueLog } from "./continue-cluster.ts";
+import { recordRestoredRevision } from "./restored-revision.ts";
 import { takeOverEtcd } from "./take-over.ts";
 
 const PATHS = memberPaths("/data", "/wal");
@@ -41,11 +44,17 @@ function newMachine() {
       stop(started);
     },
     /** Replaces the data directory. By default, the log goes to member/wal, which the member does not use. */
-    restore({ token = options().clusterToken, revisionBump = 0, walDirectory = "" } = {}) {
+    restore({ token = options().clusterToken, revisionBump = 0, walDirectory = "", from } = {}) {
       if (disk.exists("/data/member")) disk.remove("/data/member");
       const { initialCluster, newDigest, name } = options();
       const cluster = initialClusterOf(parseInitialCluster(initialCluster), token, newDigest);
-      const placeDatabase = () => openTestDatabase(disk, PATHS.databasePath).close();
+      const placeDatabase = () => {
+        if (from) disk.rename(from, PATHS.databasePath);
+        const database = openTestDatabase(disk, PATHS.databasePath);
+        database.put("cluster", utf8("clusterVersion"), utf8("3.5.0"));
+        database.commitNow();
+        database.close();
+      };
       const paths = memberPaths("/data", walDirectory);
       restoreMember({ disk, paths, log() {}, placeDatabase, name, cluster, revisionBump });
       return { memberId: cluster.members[0].id, clusterId: cluster.clusterId };
@@ -105,6 +114,28 @@ test("a write is found beyond the entries that a start loads", () => {
   expectRejected(machine, { loadedBytesMax: 1 });
 });
 
+test("a restore from a copy of the member's own database rejects the old log", () => {
+  const machine = newMachine();
+  const { wal, database } = machine.start();
+  appending(PUT)(wal);
+  database.commitToBothMetasNow();
+  wal.close();
+  database.close();
+  machine.disk.rename(PATHS.databasePath, "/copy.db");
+  machine.restore({ from: "/copy.db" });
+  expectRejected(machine);
+});
+
+test("the error warns against replacing a log that may contain the only copy of a write", () => {
+  const machine = newMachine();
+  machine.restore({ walDirectory: "/wal" });
+  // Earlier releases left these files if they crashed before their first commit.
+  const { log } = WriteAheadLog.open({ disk: machine.disk, directory: "/wal" }, 1, 1);
+  appending(PUT)(log);
+  log.close();
+  expect(() => machine.start()).toThrow("keep the log, and start that program once more");
+});
+
 test("a missing log is not called corruption", () => {
   const machine = newMachine();
   machine.restore();
@@ -148,13 +179,43 @@ test("a log that begins with a snapshot of a just restored leader is used", () =
   expect(start().entries).toEqual(entries);
 });
 
-test("an old log of etcd is not converted", async () => {
-  const { disk, restore, options } = newMachine();
-  restore();
+test("a second restore rejects the log that was converted from a restore of etcd's", () => {
+  const machine = newMachine();
+  const entries = [{ term: 2, index: 2, kind: ENTRY_COMMAND, data: PUT }];
+  continueLog(
+    machine.disk,
+    "/wal",
+    machine.restore(),
+    { appliedIndex: 1, appliedTerm: 1 },
+    entries,
+  );
+  recordRestoredRevision(machine.disk, "/wal", 0);
+  expectRejected(machine);
+});
+
+function writeEtcdLog(disk) {
   disk.makeDirectory("/wal");
   const file = disk.open("/wal/0000000000000000-0000000000000000.wal", { create: true });
   file.writeAt(ETCD_LOG_BYTES, 0, ETCD_LOG_BYTES.length, 0);
   file.close();
+}
+
+test("a new etcd member that crashed in its first moments is converted", async () => {
+  const { disk, options, start } = newMachine();
+  disk.makeDirectory(PATHS.snapshotDirectory);
+  const database = openTestDatabase(disk, PATHS.databasePath);
+  database.setApplied(1, 1);
+  database.commitNow();
+  database.close();
+  writeEtcdLog(disk);
+  await takeOverEtcd(options());
+  expect(start().entries.at(-1).index).toBe(6);
+});
+
+test("an old log of etcd is not converted", async () => {
+  const { disk, restore, options } = newMachine();
+  restore();
+  writeEtcdLog(disk);
   const before = disk.operationCount;
   await expect(takeOverEtcd(options())).rejects.toThrow(WRONG_LOG);
   expect(disk.operationCount).toBe(before);
