@@ -2,7 +2,6 @@ import { expect, jest, spyOn, test } from "bun:test";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { long } from "../../../test/support/marks.ts";
 import { freePort } from "../../../test/support/reference-etcd.ts";
 import { deferCompilation, resumeCompilation } from "./jit-policy.ts";
 
@@ -21,30 +20,27 @@ test("the usual thresholds return when the member has opened, or else after a se
   }
 });
 
-long.test(
-  "a member raises the thresholds when it starts, and resets them when it has opened",
-  async () => {
-    const directory = mkdtempSync(join(tmpdir(), "cairn-test-jit-"));
-    const spy = `Bun.unsafe.setJITPolicy = (scale) => {
+test("a member raises the thresholds when it starts, and resets them when it has opened", async () => {
+  const directory = mkdtempSync(join(tmpdir(), "cairn-test-jit-"));
+  const spy = `Bun.unsafe.setJITPolicy = (scale) => {
     const hasOpened = new Error().stack.includes("run-member");
     if (scale > 1 || hasOpened) console.log(scale);
     if (hasOpened) process.exit(0);
   };`;
-    writeFileSync(join(directory, "spy.js"), spy);
-    const [client, peer] = [await freePort(), await freePort()].map(
-      (port) => `http://127.0.0.1:${port}`,
-    );
-    const urls = [
-      `--listen-client-urls=${client}`,
-      `--advertise-client-urls=${client}`,
-      `--listen-peer-urls=${peer}`,
-    ];
-    const main = join(import.meta.dir, "..", "main.ts");
-    const command = [process.execPath, "--preload=./spy.js", main, "server", ...urls];
-    const child = Bun.spawn(command, { cwd: directory, stderr: "ignore", timeout: 50_000 });
-    const output = await child.stdout.text();
-    await child.exited;
-    rmSync(directory, { recursive: true });
-    expect(output).toBe("8\n1\n");
-  },
-);
+  writeFileSync(join(directory, "spy.js"), spy);
+  const [client, peer] = [await freePort(), await freePort()].map(
+    (port) => `http://127.0.0.1:${port}`,
+  );
+  const urls = [
+    `--listen-client-urls=${client}`,
+    `--advertise-client-urls=${client}`,
+    `--listen-peer-urls=${peer}`,
+  ];
+  const main = join(import.meta.dir, "..", "main.ts");
+  const command = [process.execPath, "--preload=./spy.js", main, "server", ...urls];
+  const child = Bun.spawn(command, { cwd: directory, stderr: "ignore", timeout: 50_000 });
+  const output = await child.stdout.text();
+  await child.exited;
+  rmSync(directory, { recursive: true });
+  expect(output).toBe("8\n1\n");
+});

@@ -14,6 +14,7 @@ import { diskCommand } from "./disk-command.ts";
 import { DiskJobs, memoryRefusal, type SeriesResult } from "./disk-jobs.ts";
 import { diskPlan, seriesName } from "./disk-plan.ts";
 import { decidingResult, histogramLines } from "./disk-report.ts";
+import { runJob } from "./run-job.ts";
 import { ScratchFiles, spaceRefusal } from "./scratch-files.ts";
 import { verdictOf, verdictText } from "./verdict.ts";
 
@@ -114,6 +115,26 @@ test("every kind of series does its work on files that are gone afterwards", asy
   scratch.remove();
   scratch.remove();
   expect(readdirSync(directory)).toEqual([]);
+});
+
+test("a file that has the name of a temporary file is neither overwritten nor removed", async () => {
+  const existing = join(directory, `.cairn-bench-${process.pid}-0.tmp`);
+  writeFileSync(existing, "kept");
+  const scratch = new ScratchFiles(new BunDisk(), directory, 4096);
+  await expect(scratch.make(1, () => false)).rejects.toMatchObject({ code: "EEXIST" });
+  scratch.remove();
+  expect(readFileSync(existing, "utf8")).toBe("kept");
+});
+
+test("a job syncs after each write", () => {
+  const calls = [];
+  const file = {
+    writeAt: (_block, _start, _length, position) => calls.push(position),
+    syncNow: () => calls.push("sync"),
+  };
+  const series = { kind: "append-allocated", blockBytes: 2300, durationMs: Infinity };
+  runJob(file, { series, fileBytes: 5000, stop: new Int32Array(1), written: new Float64Array(1) });
+  expect(calls).toEqual([0, "sync", 2300, "sync"]);
 });
 
 test("a stopped run prepares and measures no further", async () => {
