@@ -1,6 +1,6 @@
 // `npm test`: builds the executable if it has changed, and runs `bun test` once for each phase.
 //
-//   npm test -- [--phase=deterministic|processes] [--complete] [PATH]... [FLAG OF BUN TEST]...
+//   npm test -- [--phase=deterministic|processes] [--complete] [--except=PATH] [PATH]... [FLAG OF BUN TEST]...
 //
 // With --complete, all long tests and random cases run, and a skipped test fails the run unless the skip is intended.
 // If CAIRN_DURATIONS names a file, the duration of each test file is appended to it.
@@ -28,8 +28,10 @@ import { summarize } from "./summary.ts";
 const args = process.argv.slice(2);
 const isComplete = args.includes("--complete");
 const isQuick = !isComplete && testShare < 1;
-const onlyPhase = args.find((arg) => arg.startsWith("--phase="))?.slice("--phase=".length);
-const rest = args.filter((arg) => arg !== "--complete" && !arg.startsWith("--phase="));
+const option = (prefix: string) => args.find((arg) => arg.startsWith(prefix))?.slice(prefix.length);
+const onlyPhase = option("--phase=");
+const excluded = option("--except=");
+const rest = args.filter((arg) => !/^--(complete$|phase=|except=)/.test(arg));
 const firstFlag = rest.findIndex((arg) => arg.startsWith("-"));
 const filters = firstFlag < 0 ? rest : rest.slice(0, firstFlag);
 const bunFlags = rest.slice(filters.length);
@@ -91,7 +93,9 @@ async function runFiles(phase: string, files: readonly string[]): Promise<void> 
 }
 
 const [deterministic, processes] = PHASES.map((phase) =>
-  phase === (onlyPhase ?? phase) ? findTestFiles(repositoryDirectory, phase, filters) : [],
+  phase === (onlyPhase ?? phase)
+    ? findTestFiles(repositoryDirectory, phase, filters, excluded)
+    : [],
 );
 const isBuilt =
   processes.length > 0 && buildIfChanged(repositoryDirectory, () => bun("build/compile.ts"));

@@ -19,10 +19,16 @@ export function phaseOf(path: string, source: string): string {
   return startsProcesses ? "processes" : "deterministic";
 }
 
-/** Returns the test files of a phase. With filters, a path must contain one of them. */
-export function findTestFiles(root: string, phase: string, filters: readonly string[]): string[] {
+/** Returns the test files of a phase. With filters, a path must contain one of them. It must not contain `excluded`. */
+export function findTestFiles(
+  root: string,
+  phase: string,
+  filters: readonly string[],
+  excluded?: string,
+): string[] {
   const matches = (path: string) =>
-    filters.length === 0 || filters.some((filter) => `./${path}`.includes(filter));
+    (filters.length === 0 || filters.some((filter) => `./${path}`.includes(filter))) &&
+    (excluded === undefined || !`./${path}`.includes(excluded));
   return [...new Bun.Glob("{build,examples,src,test}/**/*.test.{ts,tsx,js,mjs}").scanSync(root)]
     .map((path) => path.replaceAll("\\", "/"))
     .filter(matches)

@@ -19,6 +19,12 @@ test.each([
   expect(PHASES.filter(isIn)).toEqual([expected]);
 });
 
+test("a path and its exclusion together select each file once", () => {
+  const find = (...selection) => findTestFiles(repositoryDirectory, "deterministic", ...selection);
+  const path = "./test/simulation/";
+  expect([...find([path]), ...find([], path)].sort()).toEqual(find([]));
+});
+
 function resultsOf(source, env = {}) {
   const cwd = mkdtempSync(join(tmpdir(), "cairn-report-"));
   try {
