@@ -119,6 +119,30 @@ needs("linux", "bash").test.each([
   },
 );
 
+needs("linux", "bash").test.each([
+  ["NOSPACE", "this member", 2379, "the cluster has a quorum"],
+  ["CORRUPT", "this member", 2379, "the cluster has a quorum"],
+  ["NOSPACE", "another member", 12380, "m2 (http://127.0.0.1:12380) has a quorum"],
+  ["CORRUPT", "another member", 12380, "m2 (http://127.0.0.1:12380) has a quorum"],
+])(
+  "force-new-cluster does not mistake the alarm %s at %s for a lost quorum",
+  (alarm, _, port, refusal) => {
+    // The command must end before it stops the member.
+    const program = `${allFunctions}
+    id() { echo 0; }; rm() { :; }; systemctl() { [ $1 = start ] || exit 9; }
+    load_settings() { data=$DATA; }; confirm() { :; }
+    find_members() { echo http://127.0.0.1:2380 m1 voter; echo http://127.0.0.1:12380 m2 voter; }
+    unset SECONDS; SECONDS=0; sleep() { SECONDS=$((SECONDS + $1)); }
+    curl() {
+      case "$*" in *:${port}/health*exclude=${alarm}*) ${HEALTHY} ;; *) ${UNHEALTHY} ;; esac
+    }
+    force_new_cluster`;
+    const env = { PATH: process.env.PATH, DATA: join(repositoryDirectory, "src") };
+    const { stderr, exitCode } = Bun.spawnSync(["bash", "-c", program], { env });
+    expect([exitCode, String(stderr)]).toEqual([1, expect.stringContaining(refusal)]);
+  },
+);
+
 needs("linux", "bash").test(
   "force-new-cluster waits for a healthy member that starts slowly",
   () => {
