@@ -5,6 +5,7 @@ import { startMember } from "../../../src/client/embed/index.ts";
 import { open } from "../../../src/client/embed/main.ts";
 import { SystemClock, silentLogger } from "../../../src/io/index.ts";
 import { openArchiveAt } from "../../../src/member/archive/index.ts";
+import { WAIT_MS } from "../../support/limits.ts";
 import { long, needs } from "../../support/marks.ts";
 import { repositoryDirectory } from "../../support/reference.ts";
 import { until } from "../../support/until.ts";
@@ -64,6 +65,19 @@ test("wrong options and mixed modes are rejected", async () => {
       `open ${shared ? "with" : "without"} the option "shared"`,
     );
   }
+});
+
+test("even the first lease of a program costs only the commit of its grant", async () => {
+  await using site = new SharedSite();
+  using _ = useEnvironment(site.bucket);
+  await using kv = await open(site.location, { shared: true, timeout: WAIT_MS });
+  await kv.put("a", "1");
+  let commits = 0;
+  site.bucket.onRequest = (kind, { headers }) => {
+    if (kind === "PUT" && headers.has("if-match")) commits++;
+  };
+  await kv.lease("1h");
+  expect(commits).toBe(1);
 });
 
 test("an announced expiration causes one warning for each archive, unless it concerns a probe", async () => {
