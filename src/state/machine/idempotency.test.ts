@@ -329,6 +329,18 @@ test("each write deletes expired rows until none is left", () => {
   expect(counts).toEqual([10, 7, 5, 6]);
 });
 
+test("a record of the previous generation is still found after a write has deleted expired rows", () => {
+  const { records, tick, rowCount } = openRecords();
+  for (let i = 0; i < 260; i++) records.add(hashesOf(i >> 1, i % 2), [0]);
+  tick(159);
+  records.add(hashesOf(200), [7]);
+  tick(1);
+  const before = rowCount();
+  records.add(hashesOf(201), [8]);
+  expect(rowCount()).toBeLessThan(before);
+  expect(records.find(hashesOf(200))?.outcome).toEqual([7]);
+});
+
 test("a write after another one reads only the place of its own record", () => {
   const { fixture, putOnce } = setup();
   putOnce(hashesOf(1));
