@@ -20,7 +20,9 @@ export const diskCommand: Command<BenchContext> = {
   long:
     "Simulates a member's writes with temporary files in the directory (default: the current one), and reports\n" +
     "whether the disk is fast enough. A p99 fdatasync latency " +
-    "below 10 ms is good, and above 25 ms is bad.\n\n" +
+    "below 10 ms is good, and above 25 ms is bad.\n" +
+    "The exit status does not depend on the verdict, which scripts can read from `--json`.\n" +
+    "If the command is killed, remove its files `.cairn-bench-*.tmp`.\n\n" +
     "It also takes the options of the fio command that is recommended for etcd:\n" +
     `\`${FIO_EXAMPLE}\`.\n` +
     "With `--rw`, they mean what they mean in fio, so the test ends when each job has written `--size` bytes.",
@@ -32,7 +34,7 @@ export const diskCommand: Command<BenchContext> = {
     ),
     stringFlag("size", "size of each test file, such as 64M", "64M"),
     stringFlag("block", "size of each append in bytes (default: 300, 2300 and 16384)"),
-    countFlag("jobs", "number of files to test concurrently", 1),
+    countFlag("jobs", "number of files to test concurrently, at most 64", 1),
     boolFlag("json", "print the report as JSON"),
     ASCII_FLAG,
     ...FIO_FLAGS,

@@ -216,7 +216,7 @@ test("the command runs fio's job to its size, spares other files, and explains w
     "[job]",
   ]);
   expect([option.exitCode, jobFile.exitCode]).toEqual([1, 1]);
-  expect(`${option.stderr}`).toStartWith("Error: unknown flag: --direct; use --ioengine=sync");
+  expect(`${option.stderr}`).toStartWith("Error: unknown flag: --direct; leave it out");
   expect(`${jobFile.stderr}`).toContain("instead of a job file, use options such as --rw=write");
 });
 

@@ -12,7 +12,10 @@ export const FIO_FLAGS: readonly FlagSpec[] = [
   stringFlag("fdatasync", "fio: 1, to sync after each write; required with --rw"),
   stringFlag("directory", "fio: the directory, instead of the argument"),
   stringFlag("bs", "fio: same as --block; the default with --rw is 4096"),
-  stringFlag("runtime", "fio: same as --seconds, and also takes a unit; with --rw, only a limit"),
+  stringFlag(
+    "runtime",
+    "fio: same as --seconds, or with a unit such as ms or m; with --rw, only a limit",
+  ),
   countFlag("numjobs", "fio: same as --jobs", 1),
   stringFlag("name", "fio: label of the report"),
 ];
@@ -33,7 +36,7 @@ const ADVICE: ReadonlyMap<string, string> = new Map([
   ["fsync", SYNC_ADVICE],
   ["end_fsync", SYNC_ADVICE],
   ["sync", SYNC_ADVICE],
-  ["direct", ENGINE_ADVICE],
+  ["direct", "leave it out, because a member makes buffered writes"],
   ["iodepth", "use --numjobs for concurrent writes"],
   ["time_based", "use --runtime without --rw to run for a fixed time"],
   ["output-format", "use --json"],
