@@ -36,7 +36,7 @@ Setting both a flag and its environment variable is an error. If you use a confi
 are ignored. Lists are comma-separated. If a flag is repeated, the last value wins, except for \`--feature-gates\`, whose values accumulate.
 
 A size is a number of bytes, or has the unit K, M, G or T. Units are powers of 1024, so \`8G\`, \`8GB\`, \`8Gi\` and \`8GiB\` are equal, and \`1.5G\` is
-\`1536M\`. The commands read sizes in the same way.
+\`1536M\`. The commands read sizes in the same way, except that \`bench disk --rw\` follows fio, for which \`1MiB\` is a million bytes.
 
 A URL has the form \`http://HOST:PORT\`, \`https://HOST:PORT\`, \`unix://PATH\` or \`unixs://PATH\`. In a listen URL, the host must be an IP address
 or \`localhost\`. A listen URL can also have the form \`unix:/PATH\`. If the port is 0 or empty, the operating system chooses one. An \`http\` and
