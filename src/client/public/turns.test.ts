@@ -1,9 +1,10 @@
 // Transactions of one client beside each other, in simulated time.
-import { expect, test } from "bun:test";
+import { expect, spyOn, test } from "bun:test";
 import { pause } from "../../io/index.ts";
 import { EtcdClient } from "../index.ts";
 import { addTo, contend, dequeue, SimulatedStore, transfer } from "../testing/simulated-store.ts";
 import { Kv } from "./index.ts";
+import { Turn } from "./turns.ts";
 
 function simulate(body) {
   const store = new SimulatedStore();
@@ -83,6 +84,29 @@ test("transactions on disjoint keys do not wait", () =>
   simulate(async (kv, store) => {
     const burst = times(300, (at) => kv.transaction(addTo(["own", at])));
     expect(await durationMs(store, burst)).toBeLessThanOrEqual(6);
+  }));
+
+test("the work for a burst on one key does not grow with the square of its size", () =>
+  simulate(async (kv) => {
+    const { take } = Turn.prototype;
+    let comparisons = 0;
+    using _ = spyOn(Turn.prototype, "take").mockImplementation(function (footprint, expectedMs) {
+      const { reads } = footprint;
+      const has = (id) => ++comparisons && reads.has(id);
+      const counted = { has, get: (id) => reads.get(id) };
+      return take.call(this, { ...footprint, reads: counted }, expectedMs);
+    });
+    await times(500, () => kv.transaction(addTo("a"), { tries: 2 }));
+    expect((await kv.get("a")).json()).toBe(500);
+    expect(comparisons).toBeLessThan(500 * 80);
+  }));
+
+test("a burst on one key does not hold back the rivals on another", () =>
+  simulate(async (kv, store) => {
+    const burst = times(200, () => kv.transaction(addTo("a")));
+    const others = times(40, () => kv.transaction(addTo("b")));
+    expect(await durationMs(store, others)).toBeLessThan(40 * 6);
+    await burst;
   }));
 
 test("a waiting transaction does not hold back others that overlap only with it", () =>
