@@ -1,5 +1,7 @@
 // Transactions of one client beside each other, in simulated time.
 import { expect, spyOn, test } from "bun:test";
+import { once } from "node:events";
+import { setImmediate } from "node:timers/promises";
 import { pause } from "../../io/index.ts";
 import { EtcdClient } from "../index.ts";
 import { addTo, contend, dequeue, SimulatedStore, transfer } from "../testing/simulated-store.ts";
@@ -108,6 +110,37 @@ test("a burst on one key does not hold back the rivals on another", () =>
     expect(await durationMs(store, others)).toBeLessThan(40 * 6);
     await burst;
   }));
+
+/** Returns a function that requests a turn to read and write some keys. Time stands still, so no turn expires. */
+function turnsOfOneClient() {
+  const etcd = { clock: { monotonicMs: () => 0 } };
+  const untilWoken = (_delayMs, _signal, wake) => once(wake.signal, "abort");
+  return (keys, revision) => {
+    const turn = new Turn({ root: { etcd }, etcd, pause: untilWoken }, undefined, 1000);
+    const reads = new Map(keys.map((key) => [key, 1]));
+    const writes = new Map(keys.map((key) => [key, { request_put: {} }]));
+    return { turn, taken: turn.take({ reads, writes, parts: [], ranges: [], revision }) };
+  };
+}
+
+test("a commit behind a long queue learns that it is outdated", async () => {
+  const request = turnsOfOneClient();
+  const queue = Array.from({ length: 40 }, () => request(["a"]));
+  const commit = request(["a"], 1);
+  for (const [at, { turn }] of queue.entries()) turn.end(at === 1 ? 2 : 0);
+  expect(await commit.taken).toBe(false);
+});
+
+test("waiters that were set aside get their turn beside many unrelated transactions", async () => {
+  const request = turnsOfOneClient();
+  for (let at = 0; at < 255; at++) request([`own/${at}`]);
+  const wide = [request(["a", "b"]), request(["a", "b"])];
+  for (let count = 0; count < 31; count++) request(["a"]);
+  const [lastBlocked, setAside] = [request(["b"]), request(["b"])];
+  for (const { turn } of [...wide, lastBlocked]) turn.end();
+  await setImmediate();
+  expect(Bun.peek.status(setAside.taken)).toBe("fulfilled");
+});
 
 test("a waiting transaction does not hold back others that overlap only with it", () =>
   simulate(async (kv, store) => {
