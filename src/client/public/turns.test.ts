@@ -326,3 +326,12 @@ test.each([1, 3])(
       expect((await put).message).toBe('the key "a" is not at the expected revision 1');
     }),
 );
+
+test("a transaction is not set aside behind a long queue on another key", () =>
+  simulate(async (kv, store) => {
+    const wide = times(3, () => kv.transaction(slowly(store, 70, addTo("a", "b"))));
+    const queue = times(40, () => kv.transaction(slowly(store, 100)));
+    const other = kv.transaction(slowly(store, 100, addTo("b")));
+    expect(await durationMs(store, other)).toBeLessThan(500);
+    await Promise.all([wide, queue]);
+  }));
