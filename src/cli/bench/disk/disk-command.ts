@@ -34,7 +34,7 @@ export const diskCommand: Command<BenchContext> = {
     ),
     stringFlag("size", "size of each test file, such as 64M", "64M"),
     stringFlag("block", "size of each append in bytes (default: 300, 2300 and 16384)"),
-    countFlag("jobs", "number of files to test concurrently, at most 64", 1),
+    countFlag("jobs", "number of files to test concurrently, at most 64; each takes 4.5 MiB", 1),
     boolFlag("json", "print the report as JSON"),
     ASCII_FLAG,
     ...FIO_FLAGS,
