@@ -16,7 +16,7 @@ import { once } from "./matrix-project.ts";
 import { tracers } from "./matrix-tracers.ts";
 
 /** The tracers also run with the package of this release, to tell a regression from a change in a tool. */
-const PREVIOUS = { version: "0.11.0", commit: "e2508fd" };
+const PREVIOUS = { version: "0.12.0", commit: "fe87469" };
 
 const work = mkdtempSync(join(tmpdir(), "cairn-matrix-"));
 const packed = once(() => pack(join(work, "packed")));
