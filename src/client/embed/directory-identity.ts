@@ -56,6 +56,12 @@ export function hasStore(directory: string): boolean {
 
 export function checkStoreExists(directory: string): void {
   if (hasStore(directory)) return;
+  try {
+    statSync(memberPaths(directory, "").databasePath);
+  } catch (error) {
+    const { code, message } = error as NodeJS.ErrnoException;
+    if (code !== "ENOENT" && code !== "ENOTDIR") throw new MemberError(message);
+  }
   throw new MemberError(
     `${directory} ${STORE_MISSING}. Put it back, or call open() again to create an empty store`,
   );

@@ -4,6 +4,8 @@ import { tmpdir } from "node:os";
 import { BunDisk } from "../../io/bun/index.ts";
 import { EssentialFiles } from "./essential-files.ts";
 import { LogLockWatch } from "./log-lock-watch.ts";
+import { isRemoved } from "./removal.ts";
+import { UnattendedFiles } from "./unattended-files.ts";
 
 const work = fs.mkdtempSync(`${tmpdir()}/cairn-essential-`);
 afterAll(() => fs.rmSync(work, { recursive: true }));
@@ -61,4 +63,34 @@ test.each([
   expect(Bun.spawnSync(["sh", "-c", command], { cwd: directory }).success).toBe(true);
   expect([await watch.isUnchangedInBackground(), watch.isUnchanged()]).toEqual([isSame, isSame]);
   if (isSame) disk.remove(log);
+});
+
+test.each([
+  // Unlike a mode, a loop of links also stops root.
+  ["cannot be examined", (path) => fs.symlinkSync(path, path), false],
+  ["has become a file", (path) => fs.writeFileSync(path, ""), true],
+])("a store whose directory %s", async (_, replace, isGone) => {
+  const { directory, database, files } = member();
+  const watch = new LogLockWatch(database);
+  fs.renameSync(directory, `${directory}.away`);
+  replace(directory);
+  expect([
+    isRemoved(database),
+    files.isAnyRemoved(),
+    (await files.checkInBackground()) !== null,
+    !watch.isUnchanged(),
+    !(await watch.isUnchangedInBackground()),
+  ]).toEqual(Array(5).fill(isGone));
+});
+
+test("a member without a program gives up files that it cannot examine", () => {
+  const { directory } = member();
+  const files = new UnattendedFiles(() => {
+    throw new Error("changed");
+  });
+  files.watch([directory]);
+  fs.renameSync(directory, `${directory}.away`);
+  fs.symlinkSync(directory, directory);
+  expect(() => files.check()).toThrow("changed");
+  expect(() => files.watch([directory])).toThrow("changed");
 });

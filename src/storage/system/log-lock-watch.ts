@@ -3,6 +3,7 @@
  * replaces that file, whereas a copy does one or the other.
  */
 import { type BigIntStats, promises, statSync } from "node:fs";
+import { isRemoval } from "./removal.ts";
 
 export class LogLockWatch {
   readonly #path: string;
@@ -14,16 +15,24 @@ export class LogLockWatch {
     this.#known = statSync(path, { bigint: true });
   }
 
+  /** A file that cannot be examined counts as unchanged. */
   isUnchanged(): boolean {
-    return this.#accepts(statSync(this.#path, { bigint: true, throwIfNoEntry: false }));
+    try {
+      return this.#accepts(statSync(this.#path, { bigint: true }));
+    } catch (error) {
+      return !isRemoval(error);
+    }
   }
 
-  async isUnchangedInBackground(): Promise<boolean> {
-    return this.#accepts(await promises.stat(this.#path, { bigint: true }).catch(() => undefined));
+  isUnchangedInBackground(): Promise<boolean> {
+    return promises.stat(this.#path, { bigint: true }).then(
+      (found) => this.#accepts(found),
+      (error: unknown) => !isRemoval(error),
+    );
   }
 
-  #accepts(found: BigIntStats | undefined): boolean {
-    if (found?.ino !== this.#known.ino || found.dev !== this.#known.dev) return false;
+  #accepts(found: BigIntStats): boolean {
+    if (found.ino !== this.#known.ino || found.dev !== this.#known.dev) return false;
     // `touch` sets both times. A plain copy leaves the access time, and the owner record reveals any other.
     if (found.mtimeNs === found.atimeNs) this.#known = found;
     return found.mtimeNs === this.#known.mtimeNs;

@@ -1,8 +1,9 @@
 /**
  * Notices when somebody changes the files of a shared member after its last program has ended. The user takes the store
- * for closed then, and may copy a backup over it, while the member still waits for another program.
+ * for closed then, and may copy a backup over it, while the member still waits for another program. Files that cannot
+ * be examined count as changed, because the member serves nobody then, and must not write into such a copy.
  */
-import { readdirSync, statSync } from "node:fs";
+import { type Dirent, readdirSync, statSync } from "node:fs";
 import { resolve } from "node:path";
 import type { WriteObserver } from "../../io/bun/index.ts";
 
@@ -20,7 +21,7 @@ export class UnattendedFiles implements WriteObserver {
   watch(directories: readonly string[]): void {
     this.#changeTimes = new Map();
     for (const directory of directories) {
-      for (const entry of readdirSync(directory, { withFileTypes: true })) {
+      for (const entry of this.#list(directory)) {
         if (!entry.isFile()) continue;
         const path = resolve(directory, entry.name);
         const changedNs = changeTimeOf(path);
@@ -28,6 +29,14 @@ export class UnattendedFiles implements WriteObserver {
         if (Number(changedNs / 1_000_000n) > this.#writtenMs) this.#onChanged(path);
         this.#changeTimes.set(path, changedNs);
       }
+    }
+  }
+
+  #list(directory: string): Dirent[] {
+    try {
+      return readdirSync(directory, { withFileTypes: true });
+    } catch {
+      return this.#onChanged(directory);
     }
   }
 
@@ -50,7 +59,11 @@ export class UnattendedFiles implements WriteObserver {
   }
 }
 
-/** Unlike the modification time, this one cannot be set back by `cp -p` or `rsync`. It is 0 for a missing file. */
+/** Unlike the modification time, this one cannot be set back by `cp -p` or `rsync`. It is 0 after an error. */
 function changeTimeOf(path: string): bigint {
-  return statSync(path, { bigint: true, throwIfNoEntry: false })?.ctimeNs ?? 0n;
+  try {
+    return statSync(path, { bigint: true }).ctimeNs;
+  } catch {
+    return 0n;
+  }
 }
