@@ -55,6 +55,8 @@ export function checkNotEtcd(ownUrls: readonly string[], remote: RemoteCluster |
   );
 }
 
+const MOUNT_QUESTION = "Is its volume mounted, and are --data-dir and --wal-dir correct?";
+
 /** Throws if another member knows this one as a member that ran before. */
 export function checkNotBootstrapped(self: bigint, remote: RemoteCluster | undefined): void {
   const known = remote?.members.find(({ id }) => id === self);
@@ -65,8 +67,8 @@ export function checkNotBootstrapped(self: bigint, remote: RemoteCluster | undef
 /** Returns the error, which begins with etcd's words. */
 export function alreadyBootstrapped({ id, name, peerUrls }: Member): StartProblem {
   return new StartProblem(
-    `member ${hexId(id)} has already been bootstrapped: its write-ahead log is missing. To rejoin as ` +
-      `a new member, run cairn ctl member replace ${hexId(id)} --peer-urls=${peerUrls.join()} ` +
+    `member ${hexId(id)} has already been bootstrapped: its write-ahead log is missing. ${MOUNT_QUESTION} ` +
+      `If the log is lost, run cairn ctl member replace ${hexId(id)} --peer-urls=${peerUrls.join()} ` +
       `--name=${name}, then start it with an empty data directory and --initial-cluster-state=existing`,
   );
 }
@@ -82,8 +84,9 @@ export function checkNeverStarted(self: bigint, remote: RemoteCluster): void {
   const id = hexId(self);
   throw new StartProblem(
     `member ${id} (${name}) of this cluster has run before, but its write-ahead log ` +
-      "is missing. That log records the member's votes and acknowledged writes, so " +
-      "rejoining under the same ID could lose data. Replace the member with a new " +
+      `is missing. ${MOUNT_QUESTION} ` +
+      "That log records the member's votes and acknowledged writes, so " +
+      "rejoining under the same ID could lose data. If the log is lost, replace the member with a new " +
       `member: run cairn ctl member replace ${id} --peer-urls=${peerUrls.join()}, ` +
       `and start it with an empty data directory. If ` +
       `its database still exists, cairn util repair --from-peers --name=${name} does all of this`,

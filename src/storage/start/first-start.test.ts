@@ -130,7 +130,8 @@ test.each([
   [
     { remoteCluster: { ...RUNNING, members: [member("c", ["http://127.0.0.1:47121"])] } },
     "member 2eff33e5f5eed9a0 has already been bootstrapped: its write-ahead log is missing. " +
-      "To rejoin as a new member, run cairn ctl member replace 2eff33e5f5eed9a0 " +
+      "Is its volume mounted, and are --data-dir and --wal-dir correct? " +
+      "If the log is lost, run cairn ctl member replace 2eff33e5f5eed9a0 " +
       "--peer-urls=http://127.0.0.1:47120 --name=c, then start it with an empty data directory and " +
       "--initial-cluster-state=existing",
   ],
@@ -206,6 +207,7 @@ test.each([
   const remoteCluster = { ...RUNNING, members };
   const { message } = refusal({ initialClusterState: "existing", remoteCluster });
   expect(message).toContain("has run before, but its write-ahead log is missing");
+  expect(message).toMatch(/volume mounted.*member replace/);
   expect(message).toContain("cairn ctl member replace 2eff33e5f5eed9a0");
   expect(message).toContain(`--peer-urls=${URLS.c}`);
 });
