@@ -314,3 +314,14 @@ test("in a file with an old and a new CA, the key selects the one that signs", a
   const withOtherKey = await run(`renew --ca ${bundle} ${leaf}`);
   expect(withOtherKey.stderr).toContain("does not match the certificate");
 });
+
+test("a renewal says when the end of the CA shortens a certificate", async () => {
+  const renew = async () => (await run(`renew ${files.path}/short/client-a.crt`, "short")).stderr;
+  await run("init --days 400", "short");
+  await run("issue client a", "short");
+  expect(await renew()).toBe("");
+  nowMs += 390 * DAY_MS;
+  const date = new Date(nowMs + 10 * DAY_MS).toISOString().slice(0, 10);
+  expect(await renew()).toContain(`expires with its CA on ${date}`);
+  nowMs -= 390 * DAY_MS;
+});
