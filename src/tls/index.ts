@@ -7,7 +7,7 @@ export { clientIdentity } from "./client-identity.ts";
 export type { DialingTls } from "./client-material.ts";
 export { dialingTls } from "./client-material.ts";
 export type { HandshakeError } from "./handshake-error.ts";
-export { handshakeErrorText, NOT_TLS } from "./handshake-error.ts";
+export { handshakeErrorText, NO_CERTIFICATE, NOT_TLS } from "./handshake-error.ts";
 export {
   type CertificateUse,
   hostsExtension,
@@ -29,4 +29,4 @@ export { selfSignedFiles } from "./self-signed.ts";
 export type { TlsFiles } from "./tls-files.ts";
 export { TlsConfigError } from "./tls-files.ts";
 export { readTlsMaterial } from "./tls-options.ts";
-export { signatureProblem, verifiedChain } from "./verified-chain.ts";
+export { presentedChain, signatureProblem, verifiedChain } from "./verified-chain.ts";

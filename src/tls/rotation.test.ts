@@ -2,7 +2,7 @@
 
 import { expect, test } from "bun:test";
 import { X509Certificate } from "node:crypto";
-import { readFileSync } from "node:fs";
+import { chmodSync, mkdirSync, readFileSync, renameSync, rmSync, symlinkSync } from "node:fs";
 import * as http2 from "node:http2";
 import { makeAuthority } from "../../test/support/certificates.ts";
 import { envelope, rangeMessage, rawCall } from "../../test/support/grpc-fixture.ts";
@@ -11,6 +11,7 @@ import { until } from "../../test/support/until.ts";
 import { EndedConnections } from "../http/index.ts";
 import { BunClock } from "../io/bun/index.ts";
 import { type LogFields, silentLogger } from "../io/index.ts";
+import { RecordingLogger } from "../io/testing/recording-logger.ts";
 import { SteppedClock } from "../io/testing/stepped-clock.ts";
 import { dialWith } from "../peer/connection/dial.ts";
 import { fetchPeerPage } from "../peer/index.ts";
@@ -275,10 +276,73 @@ test("a certificate of its own that expires is told once, with its file", async 
   expect(said[0]![0]).toContain("the certificate has expired");
   expect(said[0]![1]!.file).toBe(servers.files.certFile);
   // An old authority behind a certificate does no harm.
-  const notAfter = new Date(Date.now() + 100 * DAY_MS);
+  const notAfter = new Date(Date.now() + 60 * DAY_MS);
   const long = await servers.authority.issue("long", { notAfter });
   const certFile = directory.write("long.pem", `${long.cert}\n${servers.authority.cert}`);
   const keyFile = directory.write("long.key", long.key);
   new CertificateReload({ certFile, keyFile }, clock, logger);
   expect(said).toHaveLength(1);
+});
+
+function recordedReload(files, clock = new SteppedClock()) {
+  const logger = new RecordingLogger();
+  const messages = () => logger.lines.map(({ message }) => message);
+  return { reload: new CertificateReload(files, clock, logger), logger, messages };
+}
+
+test("files that cannot be examined are unusable until they return, and stay in use", async () => {
+  const path = `${directory.path}/denied`;
+  mkdirSync(path);
+  const files = servers.write("denied/server", await servers.authority.issue("server"));
+  const { reload, logger } = recordedReload(files);
+  const { material } = reload;
+  // Unlike a mode, a loop of links also stops root.
+  renameSync(path, `${path}.away`);
+  symlinkSync(path, path);
+  reload.check();
+  expect([reload.hasUnusableFiles, reload.material]).toEqual([true, material]);
+  expect(logger.lines[0].fields.error).toContain("ELOOP");
+  rmSync(path);
+  renameSync(`${path}.away`, path);
+  reload.check();
+  expect(reload.hasUnusableFiles).toBe(false);
+});
+
+test("a file is read again when its mode changes", async () => {
+  const files = servers.write("mode", await servers.authority.issue("server"));
+  const { reload, messages } = recordedReload(files);
+  chmodSync(files.keyFile, 0o400);
+  reload.check();
+  expect(messages()).toEqual(["reloaded TLS certificates"]);
+});
+
+test.each([
+  [{ side: "client" }, -10, ["not valid yet; compare the clocks"]],
+  [{ side: "client", skipVerify: true }, 40, ["has expired"]],
+  [{ side: "peer", skipVerify: true }, 40, []],
+])("with %j, a certificate after %d days is warned of with %j", (settings, days, texts) => {
+  const clock = new SteppedClock();
+  clock.wallOffsetMs += days * DAY_MS;
+  const { messages } = recordedReload({ ...servers.files, ...settings }, clock);
+  expect(messages()).toEqual(texts.map((text) => expect.stringContaining(text)));
+});
+
+test.each([
+  ["after", -10, "validTo"],
+  ["before", 100, "validFrom"],
+])("a rejection says that the time is %s a certificate's limit", async (side, days, field) => {
+  const told = [];
+  const files = { ...servers.files, trustedCaFile: servers.ca };
+  const { port } = await servers.start(files, { onRejected: (_, error) => told.push(error) });
+  const notAfter = new Date(Date.now() + days * DAY_MS);
+  const leaf = await servers.authority.issue("dated", { notAfter });
+  expect(await servers.call(port, leaf)).toBe("refused");
+  // Probes are logged, but not passed on.
+  expect(await servers.call(port)).toBe("refused");
+  await fetch(`http://127.0.0.1:${port}`).catch(() => {});
+  await until(() => servers.warnings.length >= 3);
+  const limit = new Date(new X509Certificate(leaf.cert)[field]).toISOString().replace(".000", "");
+  expect(told).toEqual([
+    expect.stringMatching(`not yet valid: current time \\S+Z is ${side} ${limit}$`),
+  ]);
 });

@@ -52,8 +52,13 @@ export function verifiedChain(socket: TLSSocket): X509Certificate[] {
 
 /** Like `verifiedChain`, but includes the certificate at the top. */
 export function wholeChain(socket: TLSSocket): X509Certificate[] {
+  return socket.authorized ? presentedChain(socket) : [];
+}
+
+/** Returns the other side's certificates even if they were rejected, so they may only be used for messages. */
+export function presentedChain(socket: TLSSocket): X509Certificate[] {
   const chain: X509Certificate[] = [];
-  let next = socket.authorized ? socket.getPeerX509Certificate() : undefined;
+  let next = socket.getPeerX509Certificate() ?? undefined;
   for (; next !== undefined && chain.length <= CHAIN_MAX; next = issuerOf(next)) chain.push(next);
   return chain;
 }

@@ -793,7 +793,7 @@ const TROUBLES: [string, Partial<ClusterFacts>, [check: string, what: RegExp, re
         [
           "certificates",
           /would fail to restart/,
-          /wait a few seconds.*replace it before the next restart/,
+          /wait a few seconds.*its permissions before the next restart/,
         ],
       ],
     ],
@@ -1109,4 +1109,35 @@ test.each([
   const expiries = [{ side, of: "certificate", time: 1 }];
   const findings = diagnose(cluster(report({ hasPeerAutoTls: true, expiries })));
   expect(findings.map(({ check }) => check)).toEqual(expected);
+});
+
+const REJECTED = { message: "denied", error: "why", remote: "10.0.0.9:7", user: "ann" };
+const RELOAD = { message: "failed to reload TLS certificates, keeping", cause: "", ageSeconds: 1 };
+
+test.each([
+  [
+    { rejections: [{ ...REJECTED, ageSeconds: 90 }] },
+    "m2 rejected the user ann at 10.0.0.9:7 90 s ago: denied (why).",
+  ],
+  [{ rejections: [{ ...REJECTED, ageSeconds: 91 }] }, null],
+  [
+    { loggedErrors: [{ message: "failed", cause: "ENOSPC", ageSeconds: 300 }] },
+    "m2 logged an error 300 s ago: failed (ENOSPC).",
+  ],
+  [{ loggedErrors: [RELOAD], hasUnusableTlsFiles: false }, null],
+])("with %j, all is well unless there is the note %p", (changes, note) => {
+  const facts = cluster({ members: [member(2, { report: { ...REPORT, ...changes } })] });
+  const found = diagnose(facts);
+  expect(found).toMatchObject(note === null ? [] : [{ severity: "note", what: note }]);
+  expect(clusterSummary(facts, found, null)).toStartWith(
+    note === null ? "All is well" : `No check has failed, but ${note}`,
+  );
+});
+
+test.each([
+  [true, "delete fixtures/client"],
+  [false, "cairn cert renew"],
+])("with --auto-tls=%p, an expired certificate needs: %s", (hasAutoTls, remedy) => {
+  const expiries = [{ side: "client", of: "certificate", time: 1 }];
+  expect(diagnose(cluster(report({ hasAutoTls, expiries })))[0].remedy).toContain(remedy);
 });

@@ -108,7 +108,7 @@ export const corruption: ClusterCheck = each(
 );
 
 function fileFinding(name: string, problem: string): Finding {
-  const state = problem.startsWith("ENOENT") ? "were deleted or moved" : "cannot be written";
+  const state = /^(ENOENT|ENOTDIR)/.test(problem) ? "were deleted or moved" : "cannot be written";
   const what = `${name} is still running, but its files ${state}, so it will fail (${problem}).`;
   const remedy =
     "Before it stops, take a backup: cairn ctl snapshot save FILE. Then restore the location, the permissions " +

@@ -13,6 +13,8 @@ const WAITING_EVENTS = 10_000;
 const LOGGED_ERROR_SECONDS = 600;
 /** A failed probe is only a symptom, and is normal while a member starts. */
 const FAILED_PROBE = "Health check error";
+/** The report shows whether this error has ended. */
+const FAILED_RELOAD = "failed to reload TLS certificates";
 const NOTED_DELAY_MS = 50;
 /** A delay of timers is a risk from this fraction of the election timeout. */
 const DELAY_FRACTION_MAX = 0.2;
@@ -132,11 +134,15 @@ export function loggedErrorFindings(facts: ClusterFacts): Finding[] {
       .filter(
         ({ message, ageSeconds }) => ageSeconds < LOGGED_ERROR_SECONDS && message !== FAILED_PROBE,
       )
+      .filter(
+        ({ message }) => member.report.hasUnusableTlsFiles || !message.startsWith(FAILED_RELOAD),
+      )
       .map(
         ({ message, cause, ageSeconds }): Finding => ({
           severity: "note",
           what: `${nameOf(member)} logged an error ${ageSeconds} s ago: ${message}${cause && ` (${cause})`}.`,
           remedy: "Its log has the details, and shows whether it has recovered.",
+          mayBeFault: true,
         }),
       ),
   );

@@ -101,7 +101,7 @@ export function snapshotFinding(member: MemberFacts, facts: ClusterFacts): Findi
   const isLong = !hasJustStarted(member) && (failures > 0 || seconds >= LONG_TRANSFER_SECONDS);
   const lasting = failures > 1 || isImpaired(member, facts) ? "fault" : "risk";
   const remedy = `${DO_NOT_STOP} ${advice}`;
-  return { severity: isLong ? lasting : "note", what, remedy, isSymptom: true };
+  return { severity: isLong ? lasting : "note", what, remedy, isSymptom: true, mayBeFault: true };
 }
 
 function lagFinding(member: MemberFacts, facts: ClusterFacts): Finding | null {
@@ -116,5 +116,6 @@ function lagFinding(member: MemberFacts, facts: ClusterFacts): Finding | null {
   const remedy =
     `${DO_NOT_STOP} If it does not, check its CPU, its network and ` +
     "its disk. To measure the disk, run: cairn bench disk DIR";
-  return { severity: hasJustStarted(member) ? "note" : "risk", what, remedy, isSymptom: true };
+  const severity = hasJustStarted(member) ? "note" : "risk";
+  return { severity, what, remedy, isSymptom: true, mayBeFault: true };
 }

@@ -1,6 +1,6 @@
 /** Describes the state of a cluster in one sentence or two. */
 import type { ClusterFacts } from "./cluster-facts.ts";
-import type { Finding } from "./finding.ts";
+import { type Finding, needsAction } from "./finding.ts";
 import { inconclusiveChecks } from "./inconclusive.ts";
 
 const UNITS = [
@@ -12,12 +12,15 @@ const UNITS = [
 /** `ledSeconds` tells how long the leader has led; null where it is not known. */
 export function clusterSummary(
   facts: ClusterFacts,
-  findings: readonly Finding[],
+  all: readonly Finding[],
   ledSeconds: number | null,
 ): string {
   const { members, hasQuorum } = facts;
+  const findings = all.filter(needsAction);
   const [first] = findings;
   if (first === undefined) {
+    const note = all.find(({ mayBeFault }) => mayBeFault);
+    if (note !== undefined) return `No check has failed, but ${note.what}`;
     const [doubt] = inconclusiveChecks(facts, findings);
     if (doubt !== undefined) return `No problems were found in what could be checked. ${doubt}`;
     const known = members.find(({ report }) => report !== null)?.report?.leader;

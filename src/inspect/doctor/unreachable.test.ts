@@ -10,3 +10,12 @@ test("certificates are not suspected on a connection without TLS", () => {
   expect(connectionRemedy("connection reset by peer", "http://a:2379")).not.toContain("cert");
   expect(connectionRemedy("connection reset by peer", "https://a:2379")).toContain("cert show");
 });
+
+test("only an expired certificate should be renewed", () => {
+  const remedy = (side) =>
+    connectionRemedy(
+      `certificate has expired or is not yet valid: current time 2030Z is ${side} 2031Z`,
+    );
+  expect(remedy("after")).toContain("cairn cert renew");
+  expect(remedy("before")).toMatch(/^(?!.*renew).*Compare the clocks/);
+});

@@ -1,6 +1,7 @@
 import { expect, spyOn, test } from "bun:test";
 import {
   errAuthFailed,
+  errAuthOldRevision,
   errCompacted,
   errInvalidAuthToken,
   errMemoryFull,
@@ -67,6 +68,7 @@ test("a client's text is cut and escaped", () => {
 test("routine failures are not logged", () => {
   const { log, logger } = open();
   log.note(PUT, from("a:1", NOT_LOGGED_IN), errInvalidAuthToken);
+  log.note(PUT, from("a:1", null), errAuthOldRevision);
   log.note("/etcdserverpb.KV/Range", from(), errCompacted, { key: EMPTY_BYTES });
   log.note("/etcdserverpb.Auth/UserGet", from(), errUserNotFound, { name: "bob" });
   expect(logger.lines).toEqual([]);
@@ -114,4 +116,62 @@ test("a program that uses `open` prints none of these lines", () => {
   const print = warningPrinter();
   for (const msg of [...messages, "other"]) print(JSON.stringify({ level: "warn", msg }));
   expect(warn.mock.calls).toEqual([["cairn-kv: other"]]);
+});
+
+const RANGE = "/etcdserverpb.KV/Range";
+
+test.each([
+  ["health", "", 0],
+  ["\0", "", 0],
+  ["health", "healti", 1],
+  ["\0", "\0", 1],
+])("a denied read from %j to %j has %d lines", (key, end, count) => {
+  const { log, logger } = open();
+  log.note(RANGE, from(), errPermissionDenied, { key: utf8(key), range_end: utf8(end) });
+  expect([logger.lines.length, log.recent().length]).toEqual([count, count]);
+});
+
+test("a denial names its leases, and no permitted key", () => {
+  const { log, fields } = open();
+  const leased = (lease) => ({ ...put("own"), lease });
+  const txn = (...success) => ({ compare: [], success, failure: [] });
+  log.note(PUT, from(), errPermissionDenied, leased(0xabn));
+  log.note("/etcdserverpb.Lease/LeaseRevoke", from(), errPermissionDenied, { ID: 0xabn });
+  const inner = txn({ request_put: leased(0xabn) }, { request_put: put("own") });
+  log.note(TXN, from(), errPermissionDenied, txn({ request_txn: inner }));
+  log.note("/etcdserverpb.Cluster/MemberRemove", from(), errPermissionDenied, { ID: 0xabn });
+  const named = [undefined, "00000000000000ab"];
+  expect(fields().map(({ key, lease }) => [key, lease])).toEqual([
+    named,
+    named,
+    named,
+    [undefined, undefined],
+  ]);
+});
+
+test("the latest rejection of each kind is remembered without its key, also during a flood", () => {
+  const { log, clock } = open();
+  for (let port = 0; port <= 20; port++)
+    log.note(PUT, from(`a:${port}`), errPermissionDenied, put("hidden"));
+  clock.advance(5000);
+  log.note(LOGIN, from(), errAuthFailed, { name: "b\x1b", password: "hidden" });
+  expect(log.recent()).toMatchObject([
+    { message: "failed to apply request", remote: "a:20", user: "ann", ageSeconds: 5 },
+    { error: errAuthFailed.message, user: "b\\x1b", ageSeconds: 0 },
+  ]);
+  expect(JSON.stringify(log.recent())).not.toContain("hidden");
+});
+
+test("expired tokens and the requests of doctor are not remembered", () => {
+  const { log } = open();
+  const doctor = { ...from("doctor:1"), isCairnClient: true };
+  log.note(PUT, from(), errInvalidAuthToken);
+  log.note(LOGIN, doctor, errAuthFailed, { name: "admin", password: "" });
+  for (const method of [
+    "/etcdserverpb.Auth/UserList",
+    "/etcdserverpb.Auth/AuthStatus",
+    "GET /cluster",
+  ])
+    log.note(method, doctor, errPermissionDenied);
+  expect(log.recent()).toEqual([]);
 });

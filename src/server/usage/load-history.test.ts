@@ -27,3 +27,17 @@ test("a report has the requests of the last seconds, and the history those befor
   expect(load.report().history.p99Ms.length).toBe(60);
   load.stop();
 });
+
+test("the recent syncs are those of the last ten minutes, however old the member is", () => {
+  const [clock, instruments] = [new SimClock(), new MemberInstruments()];
+  const load = new LoadHistory(instruments, clock);
+  load.start();
+  const counts = [];
+  for (let minute = 0; minute < 30; minute++) {
+    instruments.walFsyncSeconds.observe(0.1);
+    clock.advance(60_000);
+    counts.push(load.recentSyncs().counts.reduce((sum, count) => sum + count));
+  }
+  expect(counts).toEqual(counts.map((_, minute) => Math.min(minute + 1, 10)));
+  load.stop();
+});

@@ -21,6 +21,11 @@ test.each([
   [{ isForceRefused: true }, ["Start it without that flag."]],
 ])("a stopped member with the markers %j", (markers, remedies) => {
   const { look } = DIRECTORY_CHECKS.find(({ name }) => name === "files");
-  const findings = look({ problem: null, markers, paths: { dataDirectory: "/data" } });
+  const findings = look({
+    problem: null,
+    writeProblem: null,
+    markers,
+    paths: { dataDirectory: "/data" },
+  });
   expect(findings.map(({ remedy }) => remedy)).toEqual(remedies);
 });
