@@ -1,4 +1,4 @@
-// A lease that has not been renewed yet counts its life from its grant, which must hold through a change of the leader.
+// A holder counts the life of its lease from the latest renewal, which must hold through a change of the leader.
 import { expect } from "bun:test";
 import { startCluster } from "../../../src/client/embed/testing/index.ts";
 import { connect } from "../../../src/client/public/index.ts";
@@ -28,8 +28,6 @@ long.needs("POSIX").test.each(["kill", "pause", "cut"])(
       ),
     );
     for (const proxy of proxies) running.defer(() => proxy.stop());
-    // A client's first lease is renewed at once.
-    await (await holder.lease("1h")).release();
     const leader = await leaderOf(cluster);
     const others = cluster.urls.filter((_, at) => at !== leader);
     const observer = running.use(connect(others, { timeout: WAIT_MS }));
