@@ -130,6 +130,12 @@ describe("calls under control", () => {
       viaGateway: true,
     });
     expect(context.deadlineMs).toBe(clock.monotonicMs() + 10_000);
+    const keyed = { "idempotency-key": "0123456789abcdef" };
+    expect(await ask({ ...keyed, "cairn-wait-ms": "9000" })).toMatchObject({
+      waitMs: 9000,
+      deadlineMs: Number.POSITIVE_INFINITY,
+    });
+    expect((await ask({ ...keyed, "cairn-wait-ms": "soon" })).waitMs).toBeUndefined();
   });
 
   test("an observer learns of the answer once, whatever it is", async () => {
