@@ -112,7 +112,7 @@ long.describe("cairn-kv/client over fetch", () => {
         const together = [calls, calls, "a short lease is renewed"].map(runtime.run);
         expect(await Promise.all(together)).toEqual(["ok", "ok", "ok"]);
         expect(await runtime.run("keys with parts are loaded in batches")).toBe("ok");
-        const rivals = Array(12).fill("a transaction takes turns with those of other requests");
+        const rivals = Array(12).fill("a transaction contends with those of other requests");
         expect(await Promise.all(rivals.map(runtime.run))).toEqual(Array(12).fill("ok"));
         expect(await runtime.run("a watch, a lease and a lock survive faults")).toBe("ok");
       },
