@@ -95,8 +95,9 @@ export class GrpcServer implements CallServer {
     address: string,
     requests: ByteAccount,
     shutdownHooks?: Set<() => void>,
+    isVerified?: boolean,
   ): GrpcPeer {
-    return new GrpcPeer(name, address, requests, this.#partialBytesMax, shutdownHooks);
+    return new GrpcPeer(name, address, requests, this.#partialBytesMax, shutdownHooks, isVerified);
   }
 
   /** Serves a request. `peer` is that of the stream's connection. */

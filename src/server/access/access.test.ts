@@ -166,3 +166,14 @@ test("a stream from before authentication was enabled is checked by its credenti
   auth.enable();
   expect(streams.map((check) => check())).toEqual([null, errUserEmpty]);
 });
+
+test.each([
+  [{ isVerified: true }, true, true],
+  [{ isVerified: true }, false, false],
+  [{ isVerified: false }, true, false],
+  [{ isVerified: true, peerName: "ann" }, true, false],
+  [{ isVerified: true, token: "" }, true, false],
+  [{ isVerified: true, viaGateway: true }, true, false],
+])("the caller %j (names trusted: %p) is nameless: %p", (fields, trusts, expected) => {
+  expect(open("simple", trusts).access.isNameless(contextOf(fields))).toBe(expected);
+});

@@ -245,3 +245,27 @@ test.each(["gRPC", "fetch"])("a client keeps its user across `auth enable` (%s)"
   });
   expect(isDenied).toBe(true);
 });
+
+test("a certificate without a name may only do what `etcdctl endpoint health` needs", async () => {
+  await using kv = connect(member.url, { tls: certificates.proxy });
+  const { etcd } = kv;
+  await expect(etcd.range({ key: "health" })).rejects.toThrow("permission denied");
+  expect((await etcd.alarm({ action: "GET" })).alarms).toEqual([]);
+  const others = [
+    () => etcd.range({ key: "health", range_end: "healti" }),
+    () => etcd.range({ key: "\uFEFFhealth" }),
+    () => etcd.range({ key: "app/key" }),
+    () => etcd.put({ key: "health" }),
+    () => etcd.alarm({ action: "ACTIVATE", alarm: "NOSPACE" }),
+    () => etcd.alarm({ action: "DEACTIVATE", alarm: "NOSPACE" }),
+    () => etcd.memberList({}),
+    () => etcd.status({}),
+    () => etcd.leaseGrant({ TTL: 60 }),
+  ];
+  for (const call of others) await expect(call()).rejects.toThrow("user name is empty");
+  const post = { method: "POST", body: "{}" };
+  const response = await send(`${member.url}/v3/maintenance/alarm`, post, {
+    tls: certificates.proxy,
+  });
+  expect(await response.text()).toContain("user name is empty");
+});
