@@ -126,10 +126,10 @@ export class StreamServerCall
     else core.endWithSuccess();
   }
 
-  fail(error: EtcdError): void {
+  fail(error: EtcdError, request?: object): void {
     const core = this.#core;
     if (core.ended) assert(core.aborted, "stream call ended twice");
-    else core.endWithError(error, this.#range);
+    else core.endWithError(error, request ?? this.#range);
   }
 
   onAbort(listener: () => void): void {

@@ -47,7 +47,7 @@ export interface StreamCallParts {
   readonly shutdownHooks: Set<() => void> | undefined;
   readonly counter: MethodCounter;
   readonly respond: (response: Response) => void;
-  readonly onFailed: (error: EtcdError) => void;
+  readonly onFailed: (error: EtcdError, request?: object) => void;
   /** Called once when the call has ended. */
   readonly onEnded: () => void;
 }
@@ -152,9 +152,9 @@ export class JsonStreamCall implements StreamCall<unknown> {
     else this.#finish("");
   }
 
-  fail(error: EtcdError): void {
+  fail(error: EtcdError, request?: object): void {
     if (!this.#end.reach(error.code, error.message)) return;
-    this.#parts.onFailed(error);
+    this.#parts.onFailed(error, request);
     if (this.#controller === null) {
       this.#open(httpStatus(error.code), { "Content-Type": JSON_CONTENT_TYPE });
     }

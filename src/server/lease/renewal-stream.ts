@@ -111,7 +111,7 @@ export class RenewalStream {
   #renew(id: bigint): void {
     const refused = this.#owner.refuseToRenew(id, this.#call.context);
     if (refused !== null) {
-      this.fail(refused);
+      this.fail(refused, { ID: id });
       return;
     }
     const header = this.#owner.header();
@@ -150,10 +150,10 @@ export class RenewalStream {
     }
   }
 
-  fail(error: EtcdError): void {
+  fail(error: EtcdError, request?: object): void {
     if (this.closed) return;
     this.closed = true;
-    this.#call.fail(error);
+    this.#call.fail(error, request);
   }
 
   #send(response: LeaseKeepAliveResponseInit): void {

@@ -35,7 +35,7 @@ test.each([
 
 test.each([
   ["drain end refuse", "drained, over, end"],
-  ["fail refuse", "over, fail own"],
+  ["fail refuse", "over, fail own request"],
   ["listen refuse refuse drain end fail", "over, fail denied, aborted"],
   ["refuse listen", "over, fail denied, aborted"],
   ["listen leave refuse", "over, aborted"],
@@ -46,7 +46,7 @@ test.each([
   const steps = {
     drain: () => call.drain(),
     end: () => stream.end(),
-    fail: () => stream.fail("own"),
+    fail: () => stream.fail("own", "request"),
     refuse: () => stream.refuse("denied"),
     listen: () => stream.onAbort(record("aborted")),
     leave: () => Object.assign(call, { aborted: true }).abort(),

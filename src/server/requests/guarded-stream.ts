@@ -80,9 +80,9 @@ export class GuardedStream implements StreamCall<unknown> {
     if (!this.#isRefused) this.#call.end();
   }
 
-  fail(error: EtcdError): void {
+  fail(error: EtcdError, request?: object): void {
     this.#over();
-    if (!this.#isRefused) this.#call.fail(error);
+    if (!this.#isRefused) this.#call.fail(error, request);
   }
 
   onDrain(listener: () => void): void {

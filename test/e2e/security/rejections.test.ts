@@ -237,3 +237,42 @@ test("an unread response may exceed its share, and an HTTP request beyond the fr
     session.destroy();
   }
 });
+
+test("a denial that a lease causes names the lease, and not the permitted key", async () => {
+  await using root = connect(member.url, { user: "root", password: "hunter2", timeout: WAIT_MS });
+  await root.etcd.userAdd({ name: "holder", password: "hunter2" });
+  await root.etcd.roleAdd({ name: "holder" });
+  await root.etcd.roleGrantPermission({
+    name: "holder",
+    perm: { permType: "READWRITE", key: "own" },
+  });
+  await root.etcd.userGrantRole({ user: "holder", role: "holder" });
+  const { ID } = await root.etcd.leaseGrant({ TTL: 600, ID: 0xabn });
+  await root.etcd.put({ key: "other", lease: ID });
+  await using kv = connect(member.url, { user: "holder", password: "hunter2", timeout: WAIT_MS });
+  await expect(kv.etcd.put({ key: "own", lease: ID })).rejects.toThrow("denied");
+  await expect(kv.etcd.leaseRevoke({ ID })).rejects.toThrow("denied");
+  await expect(Array.fromAsync(kv.etcd.leaseKeepAlive([{ ID }]))).rejects.toThrow("denied");
+  const login = await member.post("auth/authenticate", { name: "holder", password: "hunter2" });
+  await member.post("lease/keepalive", { ID: `${ID}` }, login.token);
+  const lines = () => member.lines().filter(({ user }) => user === "holder");
+  await until(() => lines().length >= 4);
+  expect(lines().map(({ key, lease }) => [key, lease])).toEqual(
+    Array(4).fill([undefined, "00000000000000ab"]),
+  );
+});
+
+test("only root sees the latest rejections, and they have no key", async () => {
+  const reportsFor = async (name) => {
+    const { token } = await member.post("auth/authenticate", { name, password: "hunter2" });
+    const headers = token ? { authorization: token } : {};
+    return (await (await fetch(`${member.url}/debug/vars?reports=own`, { headers })).json())
+      .reports;
+  };
+  await fetch(`${member.url}/kv/hidden`, { method: "DELETE" });
+  expect([await reportsFor("json"), await reportsFor("nobody")]).toEqual([undefined, undefined]);
+  const [{ rejections }] = Object.values(await reportsFor("root"));
+  expect(rejections).toContainEqual(expect.objectContaining({ message: LOGIN, user: "nobody" }));
+  expect(rejections).toContainEqual(expect.objectContaining({ message: WRITE, user: "" }));
+  expect(JSON.stringify(rejections)).not.toMatch(/hidden|hunter2/);
+});
