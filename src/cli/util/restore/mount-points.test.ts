@@ -68,3 +68,32 @@ test("an export asks for the member's --wal-dir", async () => {
   expect(await run(disk, ...args)).toContain("if the member has --wal-dir, pass it");
   expect(await run(disk, ...args, "--wal-dir=/wal")).toBe("ok");
 });
+
+test.each(["/copy/member/snap", "/copy-wal"])("a backup spares the files in %s", async (path) => {
+  const disk = newDisk([]);
+  expect(await run(disk, ...RESTORE)).toBe("ok");
+  disk.makeDirectory(path);
+  disk.open(`${path}/other`, { create: true }).close();
+  const target = ["--backup-dir=/copy", "--backup-wal-dir=/copy-wal"];
+  expect(await run(disk, "backup", "--data-dir=/data", ...target)).toContain(
+    `expected "${path}" to be empty`,
+  );
+  expect(disk.list(path)).toEqual(["other"]);
+});
+
+test.each(["/data/member", "/wal"])(
+  "a restore spares the files that another one has created in %s since its first check",
+  async (path) => {
+    const disk = newDisk([]);
+    const open = disk.open.bind(disk);
+    disk.open = (name, options) => {
+      if (name === "/data/restore.unfinished") {
+        disk.makeDirectory(path);
+        open(`${path}/other`, { create: true }).close();
+      }
+      return open(name, options);
+    };
+    expect(await run(disk, ...RESTORE, "--wal-dir=/wal")).toContain(`"${path}" already exists`);
+    expect(disk.list(path)).toEqual(["other"]);
+  },
+);
