@@ -1,7 +1,11 @@
 import type { Clock, Timer } from "./clock.ts";
 
 /** Resolves after a time, or when the signal aborts. */
-export function pause(clock: Clock, delayMs: number, signal?: AbortSignal): Promise<void> {
+export function pause(
+  clock: Pick<Clock, "setTimer">,
+  delayMs: number,
+  signal?: AbortSignal,
+): Promise<void> {
   if (signal?.aborted) return Promise.resolve();
   return new Promise((resolve) => {
     const timer = clock.setTimer(delayMs, () => {
