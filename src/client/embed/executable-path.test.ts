@@ -49,6 +49,17 @@ test("the error names the file to install if the executable is missing or outdat
   expect(() => findExecutable([undefined], [])).toThrow("cannot find the package cairn-kv");
 });
 
+test("only on Lambda, the error for a missing package mentions the layer", () => {
+  const calls = [() => findExecutable([undefined], []), () => find(project({ [MAIN]: "1.2.3" }))];
+  for (const call of calls) expect(call).not.toThrow("layer");
+  process.env.LAMBDA_TASK_ROOT = "/var/task";
+  try {
+    for (const call of calls) expect(call).toThrow("--prefix layer/nodejs");
+  } finally {
+    delete process.env.LAMBDA_TASK_ROOT;
+  }
+});
+
 test("the package is chosen by the C library, and the other one is a fallback", () => {
   const both = project({ [MAIN]: "1.2.3", [BINARY]: "1.2.3", [`${BINARY}-musl`]: "1.2.3" });
   const on = (isMusl: boolean, directory: string) =>

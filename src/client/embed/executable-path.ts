@@ -20,6 +20,14 @@ const TRACING_ADVICE =
   "If file tracing has left it out of a deployment, add it; in Next.js, set outputFileTracingIncludes: " +
   '{ "/**": ["./node_modules/cairn-kv/package.json", "./node_modules/@cairn-kv/**"] }';
 
+const LAYER_ADVICE =
+  'On Lambda, the function needs a layer: fill it with "npm install --prefix layer/nodejs" and both packed files';
+
+/** Frameworks that trace files also deploy to Lambda, so their advice applies there too. */
+function deploymentAdvice(): string {
+  return process.env.LAMBDA_TASK_ROOT ? `${LAYER_ADVICE}. ${TRACING_ADVICE}` : TRACING_ADVICE;
+}
+
 // A bundler that writes CommonJS leaves `import.meta` empty, and the main script may be a host's, such as Lambda's.
 const OWN_FILE: string | undefined =
   import.meta.url ?? (typeof __filename === "string" ? __filename : undefined);
@@ -80,7 +88,7 @@ export function findExecutable(
     );
   }
   throw new MemberError(
-    `cairn's executable for ${platforms[0]} is not installed. ${advice}. ${TRACING_ADVICE}`,
+    `cairn's executable for ${platforms[0]} is not installed. ${advice}. ${deploymentAdvice()}`,
   );
 }
 
@@ -95,7 +103,7 @@ export function startFailureText(
     return `${error.message}. ${remedy}, use a ZIP tool that keeps permissions, and avoid a "noexec" mount`;
   }
   if (error.code !== "ENOENT") return error.message;
-  if (!existsSync(path)) return `${path} is missing. ${TRACING_ADVICE}`;
+  if (!existsSync(path)) return `${path} is missing. ${deploymentAdvice()}`;
   const [own, platform] = isMusl() ? ["musl", `${PLATFORM}-musl`] : ["glibc", PLATFORM];
   return (
     `${path} was built for another C library than ${own}, which this system uses. ` +
@@ -124,7 +132,7 @@ function mainManifest(origins: readonly (string | undefined)[]): string {
   }
   throw new MemberError(
     "cannot find the package cairn-kv, which contains the executable. A bundled program needs " +
-      `cairn-kv in a node_modules directory next to the bundle or in a parent directory. ${TRACING_ADVICE}`,
+      `cairn-kv in a node_modules directory next to the bundle or in a parent directory. ${deploymentAdvice()}`,
   );
 }
 

@@ -5,16 +5,22 @@ import {
   mkdirSync,
   mkdtempSync,
   realpathSync,
+  renameSync,
   rmSync,
   symlinkSync,
   writeFileSync,
 } from "node:fs";
 import { tmpdir } from "node:os";
+import { basename, dirname } from "node:path";
+import { mainManifest, platformManifest } from "../../../build/package/manifests.ts";
+import { isOwn, PACKAGE_TARGETS, platformOf } from "../../../build/targets.ts";
+import manifest from "../../../package.json" with { type: "json" };
 import { signalFamily } from "../../support/driven-program.ts";
 import { long } from "../../support/marks.ts";
 import { repositoryDirectory } from "../../support/reference.ts";
 import { until } from "../../support/until.ts";
 import { createProject } from "../../support/user-project.ts";
+import { commandBlocksOf } from "../documents/command-blocks.ts";
 import { SharedSite } from "./shared-site.ts";
 
 /** The client's native addon needs an install script, so these two functions replace it. */
@@ -137,15 +143,44 @@ long
     expect(() => writeFileSync(`/proc/${first.child.pid}/cwd/file`, "")).toThrow("EROFS");
   });
 
-long.needs("linux", "root", "unshare", "node", "aws-lambda-ric", "esbuild").test.each([
+/** Writes the two files of `npm pack` for this platform. That command itself would change the repository's manifest. */
+async function writePackedFiles(built, directory) {
+  const target = PACKAGE_TARGETS.find(isOwn);
+  const [main, platform] = [`${built}/node_modules/cairn-kv`, `${built}/node_modules/platform`];
+  mkdirSync(platform);
+  renameSync(`${main}/lib/cairn`, `${platform}/cairn`);
+  for (const [folder, name, packed] of [
+    [main, "cairn-kv", mainManifest(manifest)],
+    [platform, `cairn-kv-${platformOf(target)}`, platformManifest(manifest, target)],
+  ]) {
+    writeFileSync(`${folder}/package.json`, JSON.stringify(packed));
+    const file = `${directory}/${name}-${manifest.version}.tgz`;
+    await Bun.$`tar -chf ${file} -C ${dirname(folder)} ${basename(folder)}`;
+  }
+  return platformOf(target);
+}
+
+long.needs("linux", "root", "unshare", "node", "npm", "aws-lambda-ric", "esbuild").test.each([
   ["cjs", "js"],
   ["esm", "mjs"],
 ])("esbuild's %s bundle finds the package in a layer, or beside it", async (format, extension) => {
   await using running = new AsyncDisposableStack();
   const remove = (path) => rmSync(path, { recursive: true });
-  const project = running.adopt(await createProject(), remove);
+  const built = running.adopt(await createProject(), remove);
+  const project = running.adopt(mkdtempSync(`${tmpdir()}/cairn-function-`), remove);
   const root = running.adopt(mkdtempSync(`${tmpdir()}/cairn-lambda-`), remove);
   const [task, layer] = [`${root}/task`, `${root}/opt`];
+  writeFileSync(`${project}/package.json`, "{}");
+  const platform = await writePackedFiles(built, project);
+  const [{ text: install }] = commandBlocksOf("docs/guides/lambda.md");
+  const npm = { npm_config_offline: "true", npm_config_cache: `${built}/cache` };
+  await Bun.$`sh -ec ${install.replace("linux-x64", platform)}`
+    .cwd(project)
+    .env({ ...process.env, ...npm })
+    .quiet();
+  renameSync(`${project}/layer`, layer);
+  symlinkSync(`${built}/node_modules`, `${project}/node_modules`);
+
   copyFileSync(`${repositoryDirectory}/examples/webhook.mjs`, `${project}/webhook.mjs`);
   const flags = ["--bundle", "--platform=node", `--format=${format}`, "--log-level=error"];
   await Bun.$`esbuild ${project}/webhook.mjs ${flags} --outfile=${task}/webhook.${extension}`;
@@ -154,10 +189,8 @@ long.needs("linux", "root", "unshare", "node", "aws-lambda-ric", "esbuild").test
   const invoke = (instance, id) => running.use(instance).invoke({ id, amount: 1 });
 
   const { errorMessage } = await invoke(new Instance(task, site), "e1");
-  expect(errorMessage).toContain("cannot find the package cairn-kv");
-  mkdirSync(`${layer}/nodejs`, { recursive: true });
-  symlinkSync(`${project}/node_modules`, `${layer}/nodejs/node_modules`);
+  expect(errorMessage).toMatch(/cannot find the package cairn-kv.* layer/);
   expect(await invoke(new Instance(task, site, layer), "e1")).toBe("handled");
-  symlinkSync(`${project}/node_modules`, `${task}/node_modules`);
+  symlinkSync(`${layer}/nodejs/node_modules`, `${task}/node_modules`);
   expect(await invoke(new Instance(task, site), "e1")).toBe("duplicate");
 });
