@@ -222,6 +222,34 @@ const scenarios: Readonly<Record<string, (kv: Kv) => Promise<void>>> = {
     assert.deepEqual([await kv.deleteAll(["users", "ann"]), await kv.count(["users"])], [300, 2]);
   },
 
+  async "ranges are deleted with one write"(kv) {
+    const event = (at: number) => ["events", at];
+    const left = async () => {
+      const numbers: unknown[] = [];
+      for await (const { parts } of kv.list(["events"])) numbers.push(parts[1]);
+      return numbers;
+    };
+    await kv.putMany(Array.from({ length: 300 }, (_, at) => [event(at - 100), ""]));
+    await kv.put(["events"], "");
+    const { revision } = await kv.put(["events2", 1], "");
+    assert.equal(await kv.deleteRange(["events"], { start: event(5), end: event(5) }), 0);
+    assert.equal(await kv.deleteRange(["events"], { start: event(6), end: event(5) }), 0);
+    assert.equal(await kv.deleteRange(["events"], { end: event(190) }), 290);
+    const first = await kv.if([], (t) => [
+      t.deleteRange(["events"], { start: event(195), end: event(191) }),
+      t.deleteRange(["events"], { start: event(191), end: event(193) }),
+      t.deleteRange(["events"], { start: event(195) }),
+    ]);
+    assert.deepEqual([first.result, first.revision], [[0, 2, 5], revision + 2]);
+    assert.deepEqual(await left(), [190, 193, 194]);
+    const second = await kv.if(
+      kv.version("missing").isAbove(0),
+      (t) => t.deleteAll(""),
+      (t) => [t.deleteAll(["events"]), t.put("log", "", { ttl: "1h" })],
+    );
+    assert.deepEqual([second.result, await kv.count("")], [[3, undefined], 3]);
+  },
+
   async "keys with a TTL expire, and failed puts leave no lease"(kv) {
     const leases = async () => (await kv.etcd.leaseLeases()).leases.map(({ ID }) => ID);
     const { revision } = await kv.put("a", "1", { ttl: "2s", ifRevision: 0 });
