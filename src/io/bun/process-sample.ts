@@ -7,14 +7,18 @@ const CLOCK_TICKS_PER_SECOND = 100;
 /** Name of the runtime, which metrics have instead of a version of Go. */
 export const RUNTIME = `none (Bun ${Bun.version}${IS_AOT ? ", experimental AOT" : ""})`;
 
+/** It is read once, because the kernel's boot time moves when the clock is set, and an alert counts each change. */
+let knownStartSeconds: number | undefined;
+
 export function processSample() {
   const cpu = process.cpuUsage();
-  const memory = process.memoryUsage();
+  const memory = attempt(() => process.memoryUsage());
   const stat = ownStat();
+  knownStartSeconds ??= startSeconds(stat);
   const network = attempt(() => readFileSync("/proc/self/net/netstat", "utf8")) ?? "";
   return {
     cpuSeconds: (cpu.user + cpu.system) / 1e6,
-    residentBytes: memory.rss,
+    residentBytes: memory?.rss,
     virtualBytes: stat === undefined ? undefined : Number(stat[20]),
     virtualBytesMax: limitOf("Max address space"),
     threads: stat === undefined ? undefined : Number(stat[17]),
@@ -22,10 +26,10 @@ export function processSample() {
     networkSentBytes: networkCounter(network, "OutOctets"),
     openFiles: attempt(() => readdirSync("/proc/self/fd").length),
     openFilesMax: openFilesMax(),
-    startSeconds: startSeconds(stat),
+    startSeconds: knownStartSeconds,
     runtime: RUNTIME,
-    heapUsedBytes: memory.heapUsed,
-    heapTotalBytes: memory.heapTotal,
+    heapUsedBytes: memory?.heapUsed ?? 0,
+    heapTotalBytes: memory?.heapTotal ?? 0,
   };
 }
 
