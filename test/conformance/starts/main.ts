@@ -34,7 +34,8 @@ try {
     await site.run(cell, async (step) => {
       const state = await settledState();
       const doctor = hasDoctor && (await site.doctor());
-      const verdict = doctor && /^(BROKEN|RISK|All is well|No problems)/m.exec(doctor.stdout)?.[0];
+      const verdict =
+        doctor && /^(BROKEN|RISK|All is well|No problems|No check)/m.exec(doctor.stdout)?.[0];
       steps.push(`${step}: ${state}${verdict ? `; doctor: ${verdict}` : ""}`);
     });
     console.log(cell, steps);

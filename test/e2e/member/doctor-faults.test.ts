@@ -4,30 +4,95 @@
 
 import { expect } from "bun:test";
 import { execFileSync, spawnSync } from "node:child_process";
-import { mkdirSync, renameSync, rmSync, writeFileSync } from "node:fs";
+import { chmodSync, mkdirSync, renameSync, rmSync, writeFileSync } from "node:fs";
+import { request } from "node:https";
 import { PRINTED_COMMAND } from "../../../src/base/printed-commands.ts";
 import { method } from "../../conformance/differential/grpc-client.ts";
+import { cairnCommand } from "../../support/cairn-command.ts";
 import { hold } from "../../support/faults/catalog.ts";
 import { WAIT_MS } from "../../support/limits.ts";
 import { long } from "../../support/marks.ts";
 import { Operator, start } from "./doctor-operator.ts";
+import {
+  Authority,
+  certificateFlags,
+  install,
+  tlsDirectory,
+  urlFlags,
+  WITHOUT_OVERRIDE,
+} from "./doctor-tls.ts";
 
 /** A cluster, and the means to harm it. `heal` undoes every harm. */
 class Scene {
   #mounts = [];
   #cures = [];
+  authority = new Authority("current");
 
-  async start({ size = 3, proxied = false, electionMs = 2000, flags = () => [] }) {
-    this.cluster = await start(size, (member) => flags(member, this), { proxied, electionMs });
+  async start({
+    size = 3,
+    proxied = false,
+    electionMs = 2000,
+    flags: own = () => [],
+    tls,
+    obeysModes,
+  }) {
+    const flags = (member) => [
+      ...(tls ? [...urlFlags(member), ...certificateFlags(member)] : []),
+      ...own(member, this),
+    ];
+    const prepare = (member) => {
+      if (tls) install(tlsDirectory(member), this.authority.issue("server"));
+      return flags(member);
+    };
+    const command = [...(obeysModes ? WITHOUT_OVERRIDE : []), ...cairnCommand("server")];
+    this.cluster = await start(size, prepare, { proxied, electionMs, command });
     this.flagsOf = (member) => [
       ...this.cluster.flagsOf("existing"),
       "--strict-reconfig-check=false",
-      ...flags(member, this),
+      ...flags(member),
     ];
     this.leader = await this.cluster.waitForLeader();
     [this.follower, this.other] = this.cluster.othersOf(this.leader);
     this.operator = new Operator(this.cluster, this.leader);
     this.headers = {};
+    if (tls) this.#useTls();
+  }
+
+  #useTls() {
+    const directory = `${this.cluster.directory}/operator`;
+    install(directory, this.authority.issue("root"));
+    Object.assign(this.operator.environment, {
+      ETCDCTL_ENDPOINTS: `https://${this.leader.endpoint}`,
+      ETCDCTL_CACERT: `${directory}/ca.pem`,
+      ETCDCTL_CERT: `${directory}/cert.pem`,
+      ETCDCTL_KEY: `${directory}/key.pem`,
+    });
+    this.application = this.authority.issue("app");
+  }
+
+  /** Writes a key over a new connection, with the options in `application`. Returns whether that succeeded. */
+  callAsApplication(options = this.application) {
+    const url = `https://${this.leader.endpoint}/kv/app/secret-key`;
+    return new Promise((resolve) => {
+      request(url, { method: "PUT", agent: false, ...options }, (response) =>
+        resolve(response.resume().statusCode === 200),
+      )
+        .on("error", () => resolve(false))
+        .end("value");
+    });
+  }
+
+  /** Enables authentication, and lets the user `app` write below app/. */
+  async addApplicationUser() {
+    await this.operator.do(`cairn ctl user add app:one; cairn ctl role add app
+      cairn ctl role grant-permission app --prefix readwrite app/; cairn ctl user grant-role app app`);
+    await this.enableAuthentication();
+  }
+
+  /** Changes the mode of a file until the cluster is healed. */
+  chmod(path, mode) {
+    chmodSync(path, mode);
+    this.onHeal(() => chmodSync(path, 0o700));
   }
 
   /** Holds a fault of the catalog until the cluster is healed. */
@@ -165,6 +230,8 @@ const ONE_MORE_FAILURE = /one more failure/;
 /** The peers of an isolated member cannot tell that it runs. */
 const LIKE_A_CRASH = /^FOLLOWER does not respond/;
 const COMPACT = "cairn ctl compaction";
+const UNUSABLE = /^LEADER would fail to restart, because one of its TLS files is unusable/;
+const WITH_TLS = { size: 1, tls: true, flags: () => CHEAP_LOGINS };
 
 /**
  * In `cause` and `also`, LEADER, FOLLOWER and OTHER stand for the names of the members. `also` matches the further
@@ -477,6 +544,158 @@ const FAULTS = {
     command: "cairn ctl restore --snapshot",
     answer: "--yes",
   },
+  "the directory of the certificates loses its permissions": {
+    ...WITH_TLS,
+    obeysModes: true,
+    inject: (scene) => scene.chmod(tlsDirectory(scene.leader), 0),
+    cause: UNUSABLE,
+    remedy: /its permissions/,
+  },
+  "a renewal installs a key that cannot be read": {
+    ...WITH_TLS,
+    obeysModes: true,
+    inject(scene) {
+      const { cert, key } = scene.authority.issue("renewed");
+      const directory = tlsDirectory(scene.leader);
+      install(directory, { key }, 0);
+      install(directory, { cert });
+      scene.chmod(`${directory}/key.pem`, 0);
+    },
+    cause: UNUSABLE,
+  },
+  "a certificate is renewed without its key": {
+    ...WITH_TLS,
+    inject(scene) {
+      const { cert, key } = scene.authority.issue("renewed");
+      install(tlsDirectory(scene.leader), { cert });
+      scene.onHeal(() => install(tlsDirectory(scene.leader), { key }));
+    },
+    cause: UNUSABLE,
+  },
+  "a renewed certificate is not valid yet": {
+    tls: true,
+    inject(scene) {
+      const directory = tlsDirectory(scene.follower);
+      install(directory, scene.authority.issue("early", [1, 100]));
+      scene.onHeal(() => install(directory, scene.authority.issue("server")));
+    },
+    cause: /^FOLLOWER does not respond .*current time \S+ is before/,
+    remedy: /^The certificate is not valid yet\. Compare the clocks/,
+    seenBy: { leader: null, follower: null, other: null },
+  },
+  "the certificate of --auto-tls has expired": {
+    size: 1,
+    flags: (member) => [...urlFlags(member), "--auto-tls"],
+    async inject(scene) {
+      const directory = `${scene.leader.dataDirectory}/fixtures/client`;
+      install(directory, scene.authority.issue("", [-400, -35]));
+      scene.operator.doctorFlags += ` --insecure-skip-tls-verify`;
+      scene.operator.environment.ETCDCTL_ENDPOINTS = `https://${scene.leader.endpoint}`;
+      scene.onHeal(() => {
+        scene.operator.environment.ETCDCTL_INSECURE_SKIP_TLS_VERIFY = "true";
+        rmSync(directory, { recursive: true });
+        return scene.restart(scene.leader);
+      });
+    },
+    cause: /^The certificate for clients on m1 expired/,
+    remedy: /delete fixtures\/client in the member's data directory, and restart it/,
+  },
+  "the data directory loses its permissions": {
+    size: 1,
+    obeysModes: true,
+    inject: (scene) => scene.chmod(`${scene.leader.dataDirectory}/member`, 0),
+    cause: /^m1 is still running, but its files cannot be written.*EACCES/,
+    remedy: /the permissions/,
+  },
+  "the volume of a follower is not mounted": {
+    async inject(scene) {
+      const { cluster, follower } = scene;
+      await follower.terminate();
+      renameSync(follower.dataDirectory, `${follower.dataDirectory}.volume`);
+      follower.spawn(cluster.flagsOf("new"));
+      await follower.waitForEnd();
+      expect(follower.log()).toMatch(/already been bootstrapped.*volume mounted.*member replace/);
+      scene.onHeal(() => {
+        rmSync(follower.dataDirectory, { recursive: true, force: true });
+        renameSync(`${follower.dataDirectory}.volume`, follower.dataDirectory);
+        cluster.restart(follower);
+      });
+    },
+    cause: /^FOLLOWER does not respond/,
+    also: ONE_MORE_FAILURE,
+    seenBy: { follower: null },
+  },
+};
+
+/**
+ * Incidents that leave the exit status alone. The doctor must print `note`, and withhold "All is well". Unless the
+ * application `isServed`, its calls fail until the cluster is healed.
+ */
+const NOTES = {
+  "an application has a certificate of the previous CA": {
+    inject(scene) {
+      scene.application = { ...new Authority("previous").issue("app"), ca: scene.authority.ca };
+      scene.onHeal(() => (scene.application = scene.authority.issue("app")));
+    },
+    note: /m1 rejected 127\.0\.0\.1:\d+ .*certificate signed by unknown authority/,
+  },
+  "the certificate of an application has expired": {
+    inject(scene) {
+      scene.application = scene.authority.issue("app", [-100, -1]);
+      scene.onHeal(() => (scene.application = scene.authority.issue("app")));
+    },
+    note: /m1 rejected .*current time \S+ is after \d{4}-/,
+  },
+  "the certificate of an application is not valid yet, and warnings are not logged": {
+    flags: () => ["--log-level=error"],
+    inject(scene) {
+      scene.application = scene.authority.issue("app", [1, 100]);
+      scene.onHeal(() => (scene.application = scene.authority.issue("app")));
+    },
+    note: /m1 rejected .*current time \S+ is before \d{4}-.*\n.*Compare the clocks/,
+  },
+  "a newer version of TLS locks out an application": {
+    flags: () => ["--tls-min-version=TLS1.3"],
+    inject(scene) {
+      scene.application.maxVersion = "TLSv1.2";
+      scene.onHeal(() => delete scene.application.maxVersion);
+    },
+    note: /m1 rejected .*unsupported versions/,
+  },
+  "the password of an application is changed": {
+    async inject(scene) {
+      await scene.addApplicationUser();
+      await scene.operator.do("echo two | cairn ctl user passwd app --interactive=false");
+      scene.application.auth = "app:one";
+      scene.onHeal(() => (scene.application.auth = "app:two"));
+    },
+    note: /m1 rejected the user app at .*authentication failed/,
+  },
+  "an application loses its permission": {
+    async inject(scene) {
+      await scene.addApplicationUser();
+      await scene.operator.do("cairn ctl user revoke-role app app");
+      scene.onHeal(() => scene.operator.do("cairn ctl user grant-role app app"));
+    },
+    note: /m1 rejected the user app at .*permission denied/,
+  },
+  "the disk of the audit log is full": {
+    flags: ({ dataDirectory }, scene) => [
+      ...scene.mount(`${dataDirectory}.audit`, "size=64k"),
+      `--audit-log=${dataDirectory}.audit/log`,
+    ],
+    inject: (scene) => scene.fillDisk(`${scene.leader.dataDirectory}.audit`),
+    isServed: true,
+    note: /m1 logged an error .*failed to write to the audit log.*ENOSPC/,
+  },
+  "a member advertises a wrong port": {
+    async inject(scene) {
+      await scene.restart(scene.leader, "--advertise-client-urls=https://127.0.0.1:1");
+      scene.onHeal(() => scene.restart(scene.leader));
+    },
+    isServed: true,
+    note: /but not at https:\/\/127\.0\.0\.1:1, which it advertises: connection refused/,
+  },
 };
 
 const HEALTHY = {
@@ -571,7 +790,7 @@ async function checkDiagnosis(scene, { cause, also = cause, seenBy = {}, remedy 
 }
 
 for (const [name, fault] of Object.entries(FAULTS)) {
-  long.needs("root", "strace").test.concurrent(name, async () => {
+  long.needs("root", "strace", "setpriv").test.concurrent(name, async () => {
     await using scene = new Scene();
     await scene.start(fault);
     await fault.inject(scene);
@@ -598,3 +817,61 @@ for (const [name, healthy] of Object.entries(HEALTHY)) {
     await scene.expectWell();
   });
 }
+
+for (const [name, incident] of Object.entries(NOTES)) {
+  long.needs("root").test.concurrent(`a note: ${name}`, async () => {
+    await using scene = new Scene();
+    await scene.start({ ...WITH_TLS, ...incident });
+    await incident.inject(scene);
+    await scene.eventually(async () => {
+      expect(await scene.callAsApplication()).toBe(incident.isServed === true);
+      const text = await scene.operator.do("cairn ctl doctor");
+      expect(text).toMatch(incident.note);
+      expect(text).not.toMatch(/All is well|secret-key/);
+    });
+    await scene.heal();
+    await scene.eventually(async () => expect(await scene.callAsApplication()).toBe(true));
+    await scene.expectWell();
+  });
+}
+
+long.test.concurrent("all is well beside probes, expired tokens and other doctors", async () => {
+  await using scene = new Scene();
+  await scene.start(WITH_TLS);
+  await scene.addApplicationUser();
+  const { operator, authority, cluster, application } = scene;
+  await operator.do("cairn ctl user add admin:secret; cairn ctl user grant-role admin root");
+  expect(await scene.callAsApplication({ ca: authority.ca })).toBe(false);
+  const headers = { authorization: "expired.1" };
+  expect(await scene.callAsApplication({ ...application, headers })).toBe(false);
+  install(`${cluster.directory}/probe`, authority.issue(""));
+  await operator.do(`cairn ctl doctor; ETCDCTL_USER=app:one cairn ctl doctor
+    export ETCDCTL_CERT=probe/cert.pem ETCDCTL_KEY=probe/key.pem; unset ETCDCTL_USER
+    cairn ctl endpoint health; ! cairn ctl doctor`);
+  expect(await operator.do("cairn ctl doctor")).not.toContain("rejected");
+  await scene.eventually(async () =>
+    expect(await operator.do("cairn ctl doctor")).toContain("All is well"),
+  );
+});
+
+long
+  .needs("root", "setpriv")
+  .test.concurrent("a note: the files of a stopped member cannot be written", async () => {
+    await using scene = new Scene();
+    await scene.start({ size: 1 });
+    const { dataDirectory } = scene.leader;
+    await scene.leader.terminate();
+    const command = [
+      ...WITHOUT_OVERRIDE,
+      ...cairnCommand("ctl"),
+      "doctor",
+      `--data-dir=${dataDirectory}`,
+    ];
+    const doctor = () => scene.operator.do(command.map((word) => `'${word}'`).join(" "));
+    scene.chmod(`${dataDirectory}/member/snap/db`, 0o400);
+    expect(await doctor()).toMatch(
+      /^NOTE .*EACCES.*snap\/db.*\n.*permissions.*\nNo check has failed/,
+    );
+    await scene.heal();
+    expect(await doctor()).toStartWith("All is well");
+  });
