@@ -3,6 +3,7 @@ import { setImmediate } from "node:timers/promises";
 import { ObjectStoreError, UNREACHABLE } from "./object-store.ts";
 import { RetryingStore } from "./retrying-store.ts";
 import { FaultStore } from "./testing/fault-store.ts";
+import { PagedStore } from "./testing/paged-store.ts";
 import { SeededRandom } from "./testing/seeded-random.ts";
 import { SimClock } from "./testing/sim-clock.ts";
 import { pause } from "./timers.ts";
@@ -284,3 +285,26 @@ test("the error of a request is known while it is being retried", async () => {
   await settle(call);
   expect(store.retriedError()).toBeNull();
 });
+
+test.each([
+  ["honors", ["", "189"], ["189"]],
+  ["ignores", ["", ...Array(5).fill("189")], Array(5).fill("189")],
+  ["rejects", ["", "189", ...Array(5).fill("")], Array(5).fill("")],
+  ["unsorted", Array(5).fill(""), Array(5).fill("")],
+])(
+  "a listing after a name has exactly the later names (store: %s)",
+  async (kind, first, second) => {
+    const inner = new FaultStore();
+    const names = Array.from({ length: 100 }, (_, at) => `${100 + at}`);
+    for (const name of names) inner.objects.set(name, BYTES);
+    const backend = new PagedStore(inner, kind, 20);
+    const outages = [];
+    const { store } = setUp(backend, (isFailing) => outages.push(isFailing));
+    for (const starts of [first, second]) {
+      const objects = (await Array.fromAsync(store.pages("", "189"))).flat();
+      expect(objects.map(({ name }) => name).sort()).toEqual(names.slice(90));
+      expect(backend.starts.splice(0)).toEqual(starts);
+    }
+    expect(outages).toEqual([]);
+  },
+);

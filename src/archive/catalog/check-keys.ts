@@ -5,6 +5,7 @@
 import type { ArchiveFiles } from "../format/archive-files.ts";
 import { unlessDamaged } from "../format/archive-problem.ts";
 import { timelineObject } from "../format/names.ts";
+import { listLogEnd } from "../timeline/timeline-end.ts";
 import { readCurrent } from "./current-timeline.ts";
 
 /** More than one object is read, because a corrupt object does not identify its key. */
@@ -20,7 +21,9 @@ export async function checkKeys(archive: ArchiveFiles, own?: string): Promise<vo
   const timelines = new Set(current ? [current] : await archive.timelines());
   if (own !== undefined) timelines.add(own);
   for (const timeline of timelines) {
-    const { logs } = await archive.listing(timeline, "log");
+    const end = await listLogEnd(archive, timeline);
+    const { logs } =
+      end.logs.length < CHECKED_OBJECTS ? await archive.listing(timeline, "log") : end;
     const names = [timelineObject(timeline), ...logs.map(({ name }) => name)];
     for (const name of names.slice(-CHECKED_OBJECTS)) await unlessDamaged(archive.store.read(name));
   }

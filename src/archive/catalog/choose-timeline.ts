@@ -57,8 +57,7 @@ async function choose(
   const located = locate(catalog, moment);
   if (located.doubt !== undefined && moment.kind === "time") {
     const time = { number: 0, wallMs: moment.wallMs, storedMs: moment.wallMs };
-    const log = await archive.listing(located.timelines[0]!, "log", "merged");
-    if (!(await provesWriteAfter(archive, log, time))) throw located.doubt;
+    if (!(await provesWriteAfter(archive, located.timelines[0]!, time))) throw located.doubt;
   }
   const contest = findContest(catalog, located, moment);
   if (contest === null) return located;

@@ -15,7 +15,8 @@ import {
 } from "../format/names.ts";
 import { findLastChange, type LastChange, provesWriteAfter } from "../timeline/client-changes.ts";
 import { timelineOf } from "../timeline/find-moment.ts";
-import { newestFile } from "../timeline/log-files.ts";
+import { listLogFrom, newestFile } from "../timeline/log-files.ts";
+import { listLogEnd } from "../timeline/timeline-end.ts";
 import { ancestryOf } from "./catalog.ts";
 import { readSwitches } from "./current-timeline.ts";
 import { readCatalog } from "./read-catalog.ts";
@@ -41,8 +42,6 @@ export async function examineCopy(
   lineage: readonly string[],
   trustsPromotions: boolean = true,
 ): Promise<CopyState> {
-  const listing = await archive.listing(copy, "log", "merged");
-  const number = lastNumberOf(listing);
   const verdicts = await archive.list(verdictsOf(copy));
   const recordedUpTo = (verdict: Verdict): number => {
     const latest = verdicts.findLast(({ name }) => name.endsWith(verdict));
@@ -54,6 +53,8 @@ export async function examineCopy(
     recordedUpTo("unchanged"),
     trustsPromotions ? recordedUpTo("settled") : -1,
   );
+  const listing = await listLogFrom(archive, copy, settled);
+  const number = lastNumberOf(listing);
   const found = await findLastChange(archive, listing, Math.max(settled, 0));
   const change =
     (found && (await withoutMergeDelay(archive, copy, listing, found))) ??
@@ -64,8 +65,7 @@ export async function examineCopy(
   let isSuperseded = superseded >= change.number;
   for (const timeline of lineage) {
     if (isSuperseded) break;
-    const log = await archive.listing(timeline, "log", "merged");
-    isSuperseded = await provesWriteAfter(archive, log, change);
+    isSuperseded = await provesWriteAfter(archive, timeline, change);
   }
   return { change, isSuperseded, number, isRecorded: superseded >= number };
 }
@@ -109,7 +109,7 @@ async function findEarlyChange(archive: ArchiveFiles, copy: string): Promise<Las
 export async function settleCopies(archive: ArchiveFiles, current: string): Promise<void> {
   for (const copy of await archive.timelines()) {
     if (copy === current) continue;
-    const number = lastNumberOf(await archive.listing(copy, "log", "merged"));
+    const number = lastNumberOf(await listLogEnd(archive, copy));
     await archive.store.create(verdictName(copy, number, "settled"), EMPTY_BYTES);
   }
 }

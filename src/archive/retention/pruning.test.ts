@@ -1,18 +1,20 @@
 // What pruning must keep although it looks old.
 
 import { expect, test } from "bun:test";
+import { long } from "../../../test/support/marks.ts";
 import { EMPTY_BYTES } from "../../base/bytes.ts";
 import { FaultStore } from "../../io/testing/fault-store.ts";
 import { SimClock } from "../../io/testing/sim-clock.ts";
 import { markCurrent, readCurrent } from "../catalog/current-timeline.ts";
 import { readCatalog } from "../catalog/read-catalog.ts";
-import { IMAGES, imagePartName, imagePrefix, timelineObject } from "../format/names.ts";
+import { IMAGES, imagePartName, imagePrefix, partName, timelineObject } from "../format/names.ts";
 import { ArchivedLog } from "../testing/archived-log.ts";
 import { ScriptedCluster } from "../testing/scripted-cluster.ts";
 import { recordClockStep } from "../timeline/clock-steps.ts";
 import { PeriodicPruner } from "./periodic-pruner.ts";
 import { pruneTimeline, pruneTimelines } from "./prune-archive.ts";
 import { Pruner } from "./pruning.ts";
+import { REMOVAL_BATCH } from "./removal.ts";
 import { replacedTimelines } from "./retention.ts";
 
 const DAY_MS = 86_400_000;
@@ -174,4 +176,33 @@ test.each([
   await addBase();
   await prune();
   expect(await store.list(IMAGES)).toHaveLength(isReplayable ? 1 : 0);
+});
+
+test("a first run that may be postponed leaves orphans until the next, but no expired base", async () => {
+  const { clock, store, files, logger, first, addBase, bases } = await setup();
+  const orphan = partName(first.timeline, 0, new Uint8Array(32));
+  await store.create(orphan, EMPTY_BYTES);
+  clock.advance(RETENTION_MS);
+  await addBase();
+  const deps = { archive: files, clock, logger, retentionMs: RETENTION_MS };
+  const pruner = new PeriodicPruner(deps, () => {});
+  await pruner.pruneIfDue(first.timeline, true);
+  expect(store.objects.has(orphan)).toBe(true);
+  clock.advance(DAY_MS);
+  await pruner.pruneIfDue(first.timeline, true);
+  expect(store.objects.has(orphan)).toBe(false);
+  clock.advance(RETENTION_MS);
+  await new PeriodicPruner(deps, () => {}).pruneIfDue(first.timeline, true);
+  expect(await bases()).toHaveLength(1);
+});
+
+long.test("a replaced timeline with more parts than one batch is removed completely", async () => {
+  const { clock, store, files, first, promote, prune, startCopy } = await setup();
+  for (let at = 0; at < REMOVAL_BATCH + 10; at++) {
+    store.objects.set(partName(first.timeline, 100 + at, new Uint8Array(32)), EMPTY_BYTES);
+  }
+  await promote(await startCopy());
+  clock.advance(RETENTION_MS);
+  await prune();
+  expect(await files.list(`${first.timeline}/`)).toEqual([]);
 });

@@ -10,6 +10,7 @@ import type { ArchiveFiles, ReadLogObject } from "../format/archive-files.ts";
 import { ArchiveProblem } from "../format/archive-problem.ts";
 import type { Listing, LogFile } from "../format/names.ts";
 import type { LogSource } from "./log-source.ts";
+import { listLogEnd } from "./timeline-end.ts";
 
 /** Maximum index after which the log of a restored member begins; the entries before it add the members. */
 const RESTORED_INDEX_MAX = 16;
@@ -74,9 +75,22 @@ export async function findLastChange(
  */
 export async function provesWriteAfter(
   archive: ArchiveFiles,
-  listing: Listing,
+  timeline: string,
   time: ChangeTime,
 ): Promise<boolean> {
+  return (
+    (await findProof(archive, await listLogEnd(archive, timeline), time)) ??
+    (await findProof(archive, await archive.listing(timeline, "log", "merged"), time)) ??
+    false
+  );
+}
+
+/** Returns null if the listed files do not reach back far enough to tell. */
+async function findProof(
+  archive: ArchiveFiles,
+  listing: Listing,
+  time: ChangeTime,
+): Promise<boolean | null> {
   let written = 0;
   for (const file of latestFirst(listing)) {
     // The timestamps of a store may be rounded to seconds.
@@ -93,7 +107,7 @@ export async function provesWriteAfter(
       if (mark !== undefined) return (mark.sinceMs ?? mark.wallMs) > time.wallMs;
     }
   }
-  return false;
+  return null;
 }
 
 /** Yields the files of a log from its end to its beginning or its last gap. */

@@ -3,7 +3,7 @@
 import { EMPTY_BYTES } from "../../base/bytes.ts";
 import type { ArchiveFiles } from "../format/archive-files.ts";
 import { isArchiveError, unlessDamaged, unlessKeyIsMissing } from "../format/archive-problem.ts";
-import { CLOCK_PROBES, type LogFile, timelineObject } from "../format/names.ts";
+import { CLOCK_PROBES, type LogFile, logName, timelineObject } from "../format/names.ts";
 import { endOfTimeline, type Position } from "./timeline-end.ts";
 
 /** Age at which the probe of another process counts as left over. */
@@ -40,7 +40,7 @@ export async function withMemberClock(
   const offsetMs = storeMs - clock.wallMs();
   if (storeMs === 0 || Math.abs(offsetMs) <= AGREEMENT_MS) return archive;
   const { wallMs = 0, number } = await endOfTimeline(archive, timeline);
-  const last = (await archive.listing(timeline, "log")).logs.find(({ first }) => first === number);
+  const [last] = await archive.list(logName(timeline, number));
   if (last === undefined || Math.abs(last.modifiedMs - wallMs) > AGREEMENT_MS) return archive;
   return archive.withWallClock(() => clock.wallMs() + offsetMs);
 }
@@ -51,9 +51,7 @@ export async function storedAge(
   { timeline, number }: Position,
 ): Promise<number> {
   try {
-    const last = (await archive.listing(timeline, "log")).logs.find(
-      ({ first }) => first === number,
-    );
+    const [last] = await archive.list(logName(timeline, number));
     return last?.modifiedMs ? Math.max(0, (await readStoreTime(archive)) - last.modifiedMs) : 0;
   } catch (error) {
     if (!isArchiveError(error)) throw error;

@@ -67,6 +67,7 @@ export class GcsStandIn {
     const after = Buffer.from(token.slice("+/=".length), "base64").toString();
     const names = [...this.objects.keys()]
       .filter((name) => name.startsWith(query.get("prefix") ?? "") && name > after)
+      .filter((name) => name >= (query.get("startOffset") ?? ""))
       .sort();
     const items = names.slice(0, PAGE_SIZE).map((name) => this.objects.get(name).resource);
     const next = names.length > PAGE_SIZE && Buffer.from(items.at(-1).name).toString("base64");

@@ -1,7 +1,16 @@
 import { afterAll, expect, spyOn, test } from "bun:test";
-import { chmodSync, mkdirSync, mkdtempSync, readdirSync, rmSync, symlinkSync } from "node:fs";
+import {
+  chmodSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { long } from "../../../../test/support/marks.ts";
 import { platformFiles } from "../platform/own-platform.ts";
 import { DirectoryStore } from "./directory-store.ts";
 
@@ -55,3 +64,20 @@ test("a write succeeds if another process removes its new directory in between",
   const synced = ["a", "a/log"].map((name) => join(root, name));
   expect(syncs.mock.calls.flat().slice(-3)).toEqual([root, ...synced]);
 });
+
+long.test(
+  "a long listing continues in the middle of a folder, in the order of whole names",
+  async () => {
+    const root = join(directory, "paged");
+    const inner = Array.from({ length: 10_005 }, (_, at) => `a/b/${100_000 + at}`);
+    const names = ["a/b-", ...inner, "a/b0", "c"];
+    mkdirSync(join(root, "a/b"), { recursive: true });
+    for (const name of names) writeFileSync(join(root, name), "");
+    const store = new DirectoryStore(root);
+    const { objects, nextToken } = await store.list("");
+    const rest = await store.list("", undefined, nextToken);
+    expect([...objects, ...rest].map(({ name }) => name)).toEqual(names);
+    const later = await store.list("a/", undefined, "", inner.at(-2));
+    expect(later.map(({ name }) => name)).toEqual([inner.at(-1), "a/b0"]);
+  },
+);

@@ -23,7 +23,8 @@ export function authorizeAzureRequest(
   credentials: AzureCredentials,
   now: Date,
 ): HttpRequest {
-  const common = { "x-ms-version": API_VERSION, "x-ms-date": now.toUTCString() };
+  const version = unsigned.headers?.["x-ms-version"] ?? API_VERSION;
+  const common = { "x-ms-version": version, "x-ms-date": now.toUTCString() };
   const request = withHeaders(unsigned, common);
   switch (credentials.kind) {
     case "token":
@@ -41,7 +42,7 @@ export function authorizeAzureRequest(
   }
 }
 
-/** The query of the request must be sorted and have names in lower case. */
+/** The query of the request must be sorted. */
 function stringToSign(request: HttpRequest, account: string): string {
   const { pathname, searchParams } = new URL(request.url);
   // A length of zero is signed as an empty string.
@@ -53,6 +54,6 @@ function stringToSign(request: HttpRequest, account: string): string {
     ...SIGNED_HEADERS.map((name) => headers[name] ?? ""),
     ...extensions.sort().map((name) => `${name}:${headers[name]}`),
     `/${account}${pathname}`,
-    ...[...searchParams].map(([name, value]) => `${name}:${value}`),
+    ...[...searchParams].map(([name, value]) => `${name.toLowerCase()}:${value}`),
   ].join("\n");
 }

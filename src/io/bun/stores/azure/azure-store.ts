@@ -11,6 +11,8 @@ import { fetchEntraToken } from "./entra-token.ts";
 
 /** The default page of 5,000 blobs would take too long to parse in one turn of the event loop. */
 const LIST_QUERY = { restype: "container", comp: "list", maxresults: "1000" };
+/** First version of the API with `startFrom`. No other request names it, because older servers reject it. */
+const START_FROM_VERSION = "2026-02-06";
 
 /** Returns a message if a setting is invalid. `endpointFlag` may be empty. */
 export function openAzureStore(
@@ -46,8 +48,11 @@ export function openAzureStore(
       // Without this header, a blob of which a backup tool has taken snapshots cannot be deleted.
       ...(method === "DELETE" && { headers: { "x-ms-delete-snapshots": "include" } }),
     }),
-    listUrl: (prefix, marker) =>
-      `${containerUrl}?${encodeQuery({ ...LIST_QUERY, prefix, marker })}`,
+    listRequest: (prefix, marker, startFrom) => ({
+      method: "GET",
+      url: `${containerUrl}?${encodeQuery({ ...LIST_QUERY, prefix, marker, startFrom })}`,
+      ...(startFrom !== "" && { headers: { "x-ms-version": START_FROM_VERSION } }),
+    }),
     parseListing,
     parseRejection: parseAzureRejection,
   });

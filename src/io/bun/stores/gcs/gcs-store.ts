@@ -46,8 +46,10 @@ export function openGcsStore(
       method,
       url: `${objectsUrl}/${encodeComponent(key)}${method === "GET" ? "?alt=media" : ""}`,
     }),
-    listUrl: (prefix, pageToken) =>
-      `${objectsUrl}?${encodeQuery({ prefix, pageToken, fields: LISTED_FIELDS })}`,
+    listRequest: (prefix, pageToken, startOffset) => ({
+      method: "GET",
+      url: `${objectsUrl}?${encodeQuery({ prefix, pageToken, startOffset, fields: LISTED_FIELDS })}`,
+    }),
     parseListing,
     parseRejection: parseGcsRejection,
   });
