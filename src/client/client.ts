@@ -3,8 +3,9 @@
  * by its options. `close` ends all calls.
  */
 import { authenticate } from "./calls/authenticate.ts";
-import type { ClientMethod } from "./calls/caller.ts";
+import type { ClientMethod, OpenStream, StreamListener } from "./calls/caller.ts";
 import type { CallOptions, ClientOptions } from "./calls/options.ts";
+import { RetriedStream } from "./calls/retried-stream.ts";
 import { EtcdClient } from "./etcd-client.ts";
 import { SocketCaller } from "./grpc/socket-caller.ts";
 import { WatchClient } from "./watch/watch.ts";
@@ -19,8 +20,8 @@ export class Client extends EtcdClient {
     const caller = new SocketCaller(options);
     super(caller);
     this.options = options;
-    this.watch = new WatchClient(caller);
     this.#caller = caller;
+    this.watch = this.watchWith(null);
     const hasUser = options.user !== undefined;
     const logIn = hasUser
       ? new SocketCaller({
@@ -39,6 +40,20 @@ export class Client extends EtcdClient {
     if (this.#logInCaller !== null) {
       this.#caller.setToken(await authenticate(this.#logInCaller, this.options));
     }
+  }
+
+  /** Replaces a token that a member has rejected, if the client has a user. Concurrent calls share one login. */
+  renewToken(rejected: string | null): Promise<void> {
+    return this.#caller.renewToken(rejected);
+  }
+
+  override stream(
+    path: string,
+    listener: StreamListener,
+    options: CallOptions = {},
+  ): Promise<OpenStream> {
+    if (options.isRetried) return super.stream(path, listener, options);
+    return new RetriedStream(this.#caller, path, listener, options).open();
   }
 
   /** Token that goes with every call; null while nobody is logged in. */
@@ -69,7 +84,7 @@ export class Client extends EtcdClient {
   /** Opens watches in the name of the token's owner; close them apart from the client. */
   watchWith(token: string | null, isForEtcdClient = false): WatchClient {
     const options = token === null ? { isForEtcdClient } : { isForEtcdClient, token };
-    return new WatchClient(this.#caller, options);
+    return new WatchClient(this, options, token === null && this.options.user !== undefined);
   }
 
   override close(): void {

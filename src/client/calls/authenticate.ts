@@ -20,7 +20,8 @@ export async function authenticate(
     const { token } = await caller.unary<AuthenticateResponse>(
       "/etcdserverpb.Auth/Authenticate",
       { name: user, password },
-      dialTimeoutMs > 0 ? { timeoutMs: dialTimeoutMs } : {},
+      // If a member fails during the login, another one can do it.
+      { timeoutMs: dialTimeoutMs || undefined, mayRepeat: options.endpoints.length > 1 },
     );
     return token;
   } catch (error) {

@@ -124,7 +124,7 @@ const TOKEN_REFUSALS: readonly string[] = [
 ];
 
 /** Whether the call had no token that counts, perhaps because users were switched on since the last log-in. */
-export function isTokenError({ message }: EtcdError): boolean {
+export function isTokenError({ message }: Pick<EtcdError, "message">): boolean {
   return TOKEN_REFUSALS.includes(message);
 }
 

@@ -94,7 +94,7 @@ export class FetchCaller extends ClusterCaller<RpcRow, EncodedRequest, AnyMessag
     this.#transport.calls.close();
   }
 
-  protected get endpointCount(): number {
+  get endpointCount(): number {
     return this.#transport.members.count;
   }
 

@@ -2,6 +2,7 @@
 
 import { expect, test } from "bun:test";
 import fc from "fast-check";
+import { until } from "../../../test/support/until.ts";
 import type { WatchRequest, WatchResponse } from "../../api/index.ts";
 import { utf8 } from "../../base/bytes.ts";
 import { BunClock } from "../../io/bun/index.ts";
@@ -94,6 +95,48 @@ test("a cancellation ends one watcher and leaves the others", async () => {
   for await (const { events } of client.watch.iterate({ key: utf8("k"), start_revision: 9 })) {
     if (events.length > 0) break;
   }
+  client.close();
+  member.stop();
+});
+
+test.each([
+  ["is only behind", { revision: 3, cluster_id: 1n }, 9, ["event"]],
+  [
+    "was restored",
+    { revision: 3, cluster_id: 1n },
+    3,
+    [expect.stringContaining("from revision 9 to 3")],
+  ],
+  ["has another ID", { revision: 9, cluster_id: 2n }, 9, ["new cluster", "event"]],
+])("a watch resumes on a cluster that %s", async (_name, header, currentRevision, expected) => {
+  let stream: FakeCall;
+  let creates = 0;
+  const sendEvent = () => stream.send({ watch_id: 1, events: [{ kv: { mod_revision: 10 } }] });
+  const member = await FakeMember.start((name, { count_only }, call) => {
+    if (name === "Range") {
+      call.answer({ header: { revision: currentRevision } });
+      if (count_only && currentRevision === 9) sendEvent();
+      return;
+    }
+    stream = call;
+    const isFirst = ++creates === 1;
+    call.send({ header: isFirst ? { revision: 9, cluster_id: 1n } : header, created: true });
+    if (!isFirst && header.revision === 9) sendEvent();
+  });
+  const client = new Client({ clock, endpoints: [member.endpoint] });
+  const seen = [];
+  client.watch.watch(
+    { key: utf8("k") },
+    {
+      onResponse: ({ created }) => (created ? stream.cut() : seen.push("event")),
+      onEnd: (error) => error && seen.push(error.message),
+      onNewCluster: () => seen.push("new cluster"),
+    },
+  );
+  await until(() => seen.length >= expected.length);
+  // The response to this call follows that of the watch's own check.
+  await client.kv.range({ key: utf8("other") });
+  expect(seen).toEqual(expected);
   client.close();
   member.stop();
 });
