@@ -12,7 +12,7 @@ export interface ControlContext {
   readonly disk: Disk;
   readonly newDigest: NewDigest;
   /** Calls `stop` at each SIGINT or SIGTERM, and at SIGHUP. The returned function removes the handlers. */
-  readonly onInterrupt: (stop: () => void) => () => void;
+  readonly onInterrupt: (stop: (signal: NodeJS.Signals) => void) => () => void;
 }
 
 /**

@@ -28,7 +28,7 @@ export async function runScreen(
       draw();
     },
   });
-  const forget = onInterrupt(ended.resolve);
+  const forget = onInterrupt(() => ended.resolve());
   let isOver = false;
   let timer: Timer | null = null;
   const wait = () => {
