@@ -164,9 +164,10 @@ async function compareHashes({
   const differing: string[] = [];
   let hash = 0;
   for (const endpoint of endpoints) {
-    const client = await source.at(endpoint);
     const ask = (at: number) =>
-      client.maintenance.hashKV({ revision: at }, { timeoutMs: HASH_TIMEOUT_MS });
+      source.request(endpoint, ({ maintenance }) =>
+        maintenance.hashKV({ revision: at }, { timeoutMs: HASH_TIMEOUT_MS }),
+      );
     let there = await ask(revision);
     const here = await computing;
     if (typeof here === "string") return null;
@@ -185,7 +186,9 @@ async function compareHashes({
     }
     if (own === undefined) return null;
     if (there.hash === own.hash) continue;
-    const { count } = await client.kv.range({ ...ALL_KEYS, revision });
+    const { count } = await source.request(endpoint, ({ kv }) =>
+      kv.range({ ...ALL_KEYS, revision }),
+    );
     const isEmpty = count === 0 && member.state.store.count(ZERO, ZERO, revision) === 0;
     if (!isEmpty) differing.push(endpoint);
   }

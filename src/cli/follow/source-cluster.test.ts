@@ -57,3 +57,14 @@ test("a cluster that cannot be reached is told apart from one that refuses", asy
     `cannot reach the etcd cluster: ${member.endpoint}: `,
   );
 });
+
+test("an error names the endpoint that is silent", async () => {
+  const member = await FakeMember.start(() => {});
+  for (const user of [{}, { user: "root", password: "r" }]) {
+    const source = new SourceCluster(new FastClock(), { endpoints: [member.endpoint], ...user });
+    const error = await source.statusOf(member.endpoint).catch((error) => error);
+    expect(error.message).toStartWith(`${member.endpoint} does not respond`);
+    source.close();
+  }
+  member.stop();
+});
