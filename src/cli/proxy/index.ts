@@ -42,7 +42,10 @@ const gatewayFlags = [
   LISTEN_FLAG,
   ...DISCOVERY_FLAGS,
   durationFlag("retry-delay", "delay before a failed endpoint is retried", "1m0s"),
-  stringFlag("trusted-ca-file", "CA bundle for verifying members that are discovered through DNS"),
+  stringFlag(
+    "trusted-ca-file",
+    "CA bundle for verifying members that are discovered through DNS, even with --insecure-discovery",
+  ),
 ];
 
 const CLUSTER_SIDE = [
@@ -90,7 +93,10 @@ const CLUSTER_SIDE = [
 const CLIENT_SIDE = [
   stringFlag("cert-file", "TLS server certificate file for client connections"),
   stringFlag("key-file", "TLS server key file for client connections"),
-  stringFlag("trusted-ca-file", "CA bundle for verifying client certificates"),
+  stringFlag(
+    "trusted-ca-file",
+    "CA bundle for verifying client certificates; requires --cert-file",
+  ),
   stringFlag("client-crl-file", "certificate revocation list (CRL) for client certificates"),
   boolFlag("auto-tls", "create a self-signed server certificate"),
   numberFlag(
@@ -138,7 +144,7 @@ const grpcProxyFlags: FlagSpec[] = [
   ),
   stringFlag(
     "resolver-prefix",
-    "key prefix under which the proxies of a group register themselves",
+    "key prefix, inside --namespace, under which the proxies of a group register themselves",
   ),
   {
     ...numberFlag(

@@ -61,8 +61,10 @@ test.each([
   ],
   ["grpc-proxy", "--endpoints=", "etcdclient: no available endpoints"],
   ["grpc-proxy", "--cert-file=a.crt", "KeyFile and CertFile must both be present"],
+  ["grpc-proxy", "--trusted-ca-file=ca.crt", "--trusted-ca-file requires --cert-file"],
+  ["grpc-proxy", "--trusted-ca-file=ca.crt --auto-tls", "--trusted-ca-file requires --cert-file"],
 ])("%s %s is refused with the cause", async (kind, flag, why) => {
-  expect(await run(kind, flag)).toStartWith(`Error: ${why}`);
+  expect(await run(kind, ...flag.split(" "))).toStartWith(`Error: ${why}`);
 });
 
 test("a port in use and an old TLS version are told in etcd's words", async () => {

@@ -134,6 +134,7 @@ long.needs({ "a mount namespace": canUsePrivateDns() }).describe("proxies with T
         async () => {
           await through(["gateway", "start", named()]);
           await through(["gateway", "start", found, `--trusted-ca-file=${certificates}/ca.crt`]);
+          await through(["gateway", "start", found, "--insecure-discovery"]);
         },
         TEST_MS,
       );

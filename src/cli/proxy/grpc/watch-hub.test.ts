@@ -1,5 +1,10 @@
 import { expect, test } from "bun:test";
-import type { Event, WatchCreateRequest, WatchResponse } from "../../../api/index.ts";
+import {
+  type Event,
+  GrpcCode,
+  type WatchCreateRequest,
+  type WatchResponse,
+} from "../../../api/index.ts";
 import { runSteps } from "../../../base/budget.ts";
 import { utf8 } from "../../../base/bytes.ts";
 import type { WatchClient, WatchListener } from "../../../client/index.ts";
@@ -74,4 +79,47 @@ test(`watches that are joined lose no event and get none twice (CAIRN_SEED=${tes
     }
     expect(cluster.watchCount).toBeLessThanOrEqual(1);
   }
+});
+
+/** Returns a hub whose watches at the cluster are answered by the test, and a way to add a client. */
+function scriptedHub() {
+  const upstream = [];
+  const watch = (request, listener) => {
+    upstream.push({ ...listener, start: request.start_revision });
+    return { cancel() {}, pause() {}, resume() {} };
+  };
+  const hub = new WatchHub({ watch } as never, new ProxyCounters(), background);
+  const add = (start_revision) => {
+    const seen = [];
+    const onResponse = ({ canceled, events }) => seen.push(canceled ? "canceled" : events.length);
+    hub.add(
+      { key: utf8("a"), start_revision },
+      { onResponse, onEnd: (error) => seen.push(error.code) },
+    );
+    upstream.at(-1).onResponse({ header: { revision: 19 }, created: true, events: [] });
+    return seen;
+  };
+  return { upstream, add };
+}
+
+test("a compaction cancels only the watches that need what it has removed", () => {
+  const { upstream, add } = scriptedHub();
+  const [old, lagging, exact, young] = [5, 9, 10, 0].map(add);
+  upstream[0].onResponse({ canceled: true, compact_revision: 10, events: [] });
+  const again = upstream.slice(4);
+  expect(again.map(({ start }) => start)).toEqual([10, 20]);
+  for (const watch of again) watch.onResponse({ events: [{ kv: { mod_revision: 20 } }] });
+  expect([old, lagging, exact, young]).toEqual([
+    [0, "canceled"],
+    [0, "canceled"],
+    [0, 1],
+    [0, 1],
+  ]);
+});
+
+test("all clients of a watch have to reconnect if it continues on another cluster", () => {
+  const { upstream, add } = scriptedHub();
+  const clients = [0, 0].map(add);
+  upstream[0].onNewCluster();
+  expect(clients).toEqual(clients.map(() => [0, GrpcCode.Unavailable]));
 });

@@ -4,10 +4,11 @@
  */
 import {
   EncodedMessage,
-  type EtcdError,
+  EtcdError,
   type Event,
   encoded,
   encodeWatchResponse,
+  GrpcCode,
   type RequestStream,
   type StreamCall,
   type WatchCreateRequest,
@@ -16,10 +17,10 @@ import {
   type WatchResponseInit,
 } from "../../../api/index.ts";
 import { budget, type Steps } from "../../../base/budget.ts";
-import { resumeRevision } from "../../../client/index.ts";
+import { resumeRevision, tokenErrorOf } from "../../../client/index.ts";
 import type { WatchReceiver } from "./broadcast.ts";
 import type { Namespace } from "./namespace.ts";
-import type { WatchHub } from "./watch-hub.ts";
+import { UPSTREAM_UNITS, type WatchHub } from "./watch-hub.ts";
 
 const QUEUED_BYTES_MAX = 16 << 20;
 const WATCHERS_MAX = 100_000;
@@ -29,8 +30,10 @@ const NO_WATCH_ID = -1;
 const SMALLEST_KEY = new Uint8Array([0]);
 const DUPLICATE = "mvcc: duplicate watch ID provided on the WatchStream";
 const TOO_MANY = "etcdserver: too many requests";
-/** Units of the budget for starting or cancelling a watch at the cluster. */
-const UPSTREAM_UNITS = 10;
+const errTokenExpired = new EtcdError(
+  GrpcCode.Unavailable,
+  "the token of the watch stream has expired",
+);
 
 type WatchId = WatchResponse["watch_id"];
 
@@ -238,8 +241,9 @@ class ProxyWatcher implements WatchReceiver {
     this.#next = resumeRevision(this.#next, response);
     if (response.created) {
       // A watch that continues was announced before. If it may not continue, it ends like any
-      // other.
+      // other, unless the client can reconnect with a new token.
       if (!this.isCreated) this.#stream.send(this, response);
+      else if (tokenErrorOf(response) !== null) this.#stream.fail(errTokenExpired);
       else if (response.canceled) this.#stream.send(this, { ...response, created: false });
       this.isCreated = true;
       return;
