@@ -83,7 +83,7 @@ const datascale: Command<ControlContext> = {
   name: "datascale",
   usage: "[options]",
   short: "Measures the memory usage of a member for a given amount of data",
-  long: "Memory usage is measured at the first endpoint.",
+  long: "Memory usage is measured at the first endpoint that responds.",
   flags: flagsOf("/etcdctl-check-datascale/"),
   async run(context, flags) {
     const model = modelOf(SCALE_MODELS, flags.text("load"));

@@ -10,7 +10,7 @@ import { type LoadPlan, type LoadResult, LoadRun } from "../bench/load/load-run.
 import { envelope, putDigits, type RequestSource } from "../bench/load/request-source.ts";
 import { superviseRun } from "../bench/supervise-run.ts";
 import { prefixRange } from "../output/key-range.ts";
-import { onlyWith } from "./endpoint-commands.ts";
+import { complain, onlyWith } from "./endpoint-commands.ts";
 import { errorText, type Session } from "./session.ts";
 
 const KEY_BYTES = 256;
@@ -45,7 +45,7 @@ export async function runPuts(
   plan: Omit<LoadPlan, "connections">,
   beforeCleanup: () => Promise<void> = async () => {},
 ): Promise<LoadResult> {
-  const { client, context, endpoints, bounded } = session;
+  const { client, context, bounded } = session;
   // The load has connections of its own, on which the client cannot reject it.
   if (client.options.writeRejection !== undefined) throw client.options.writeRejection;
   const prefix = flags.text("prefix");
@@ -56,7 +56,10 @@ export async function runPuts(
     throw new ExitError(ExitCode.invalidInput, text);
   }
   const { tls, dial, dialTimeoutMs = 0 } = client.options;
-  const target = { endpoints, tls, dial, dialTimeoutMs, token: client.token };
+  const endpoints = await writableEndpoints(session, range.key);
+  const renewToken = (rejected: string | null): Promise<string | null> =>
+    client.renewToken(rejected).then(() => client.token);
+  const target = { endpoints, tls, dial, dialTimeoutMs, token: client.token, renewToken };
   const whole = { ...plan, connections: plan.clients };
   const run = new LoadRun(connectTo(target), whole, putsBelow(prefix), context.clock);
   const isTerminal = (context.io.stdout as { isTTY?: boolean }).isTTY === true;
@@ -82,6 +85,22 @@ export async function runPuts(
   } finally {
     await cleanUp(session, flags);
   }
+}
+
+/** Leaves out learners and members that are down, because each connection of the load stays with one endpoint. */
+async function writableEndpoints(session: Session, key: Uint8Array): Promise<readonly string[]> {
+  const { endpoints, context, bounded } = session;
+  if (endpoints.length === 1) return endpoints;
+  const results = await Promise.allSettled(
+    endpoints.map((each) => onlyWith(session, each, ({ kv }) => kv.range({ key }, bounded))),
+  );
+  const writable = endpoints.filter((endpoint, i) => {
+    const result = results[i]!;
+    if (result.status === "rejected")
+      complain(context, `Skipping endpoint ${endpoint}`, result.reason);
+    return result.status === "fulfilled";
+  });
+  return writable.length > 0 ? writable : endpoints;
 }
 
 function putsBelow(prefix: string): RequestSource {

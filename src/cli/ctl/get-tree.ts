@@ -8,7 +8,7 @@ import { urlOfKey } from "../../base/url-of-key.ts";
 import { childrenOf } from "../../client/index.ts";
 import { badArguments, ExitCode, ExitError, type FlagSet } from "../args/index.ts";
 import { byteSizeText, bytesOfArgument } from "../output/index.ts";
-import { memberPage } from "./member-page.ts";
+import { clusterPage, memberPage } from "./member-page.ts";
 import type { Session } from "./session.ts";
 
 /** Entries of a level without --limit. */
@@ -95,16 +95,17 @@ async function levelReader(session: Session, request: TreeRequest): Promise<Read
   let query = `tree&limit=${limit}${revision === 0 ? "" : `&revision=${revision}`}`;
   // Older members reject this parameter, and are then asked over gRPC.
   if (separator !== "/") query += `&separator=${encodeURIComponent(separator)}`;
-  const pageOf = (endpoint: string, prefix: Uint8Array) => {
+  const pathOf = (prefix: Uint8Array): string => {
     // In the path, `fetch` would resolve the dots of a prefix such as "x/../".
     const name = urlOfKey(prefix).replace(/[&+]/g, encodeURIComponent);
-    return memberPage(session, endpoint, `/kv/?name=${name}&${query}`);
+    return `/kv/?name=${name}&${query}`;
   };
   for (const endpoint of session.endpoints) {
-    const { status } = await pageOf(endpoint, request.prefix);
+    const { status } = await memberPage(session, endpoint, pathOf(request.prefix));
     if (status !== 200) continue;
+    const endpoints = [...new Set([endpoint, ...session.endpoints])];
     return async (prefix) => {
-      const page = await pageOf(endpoint, prefix);
+      const page = await clusterPage(session, endpoints, pathOf(prefix));
       if (page.status !== 200) throw new ExitError(ExitCode.error, page.text.trim());
       return levelOf(JSON.parse(page.text) as TreePage);
     };

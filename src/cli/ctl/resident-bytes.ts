@@ -1,11 +1,11 @@
 /** Reads the memory use of a member from its metrics. */
-import { memberPage } from "./member-page.ts";
+import { clusterPage } from "./member-page.ts";
 import type { Session } from "./session.ts";
 
 const METRIC = /^process_resident_memory_bytes (\S+)$/m;
 
-/** Asks the first endpoint. Returns 0 if its metrics lack the value. */
+/** Asks the first endpoint that responds. Returns 0 if its metrics lack the value. */
 export async function residentBytes(session: Session): Promise<number> {
-  const { text } = await memberPage(session, session.endpoints[0]!, "/metrics");
+  const { text } = await clusterPage(session, session.endpoints, "/metrics");
   return Number(METRIC.exec(text)?.[1] ?? 0);
 }

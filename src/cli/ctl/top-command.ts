@@ -16,7 +16,7 @@ import {
 import { hasTerminal } from "../output/full-screen.ts";
 import type { ControlContext } from "./context.ts";
 import { chosenEndpoints } from "./endpoint-commands.ts";
-import { memberPage } from "./member-page.ts";
+import { clusterPage } from "./member-page.ts";
 import { type Session, withSession } from "./session.ts";
 import { plainText } from "./top/plain-text.ts";
 import { reportsOf, sumOf } from "./top/reports.ts";
@@ -106,8 +106,7 @@ async function printAgain(
   forget();
 }
 
-const NO_OVERVIEW =
-  "The state of the cluster is unknown, because the first endpoint did not report it.";
+const NO_OVERVIEW = "The state of the cluster is unknown, because no endpoint reported it.";
 
 interface Overview {
   readonly summary: string;
@@ -123,7 +122,7 @@ async function fillWindow(
 ): Promise<void> {
   const { runScreen } = await import("./top/run-screen.ts");
   const lookAtAll = async () => {
-    const cluster = memberPage(session, endpoints[0]!, "/cluster");
+    const cluster = clusterPage(session, endpoints, "/cluster");
     const { report, problems } = await look();
     const { status, text } = await cluster;
     // Older members have no such page.

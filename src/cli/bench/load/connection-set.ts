@@ -6,6 +6,7 @@ import {
   type Dial,
   type Endpoint,
   isTlsByDefault,
+  isTokenError,
   parseEndpoint,
   type TlsOptions,
 } from "../../../client/index.ts";
@@ -21,6 +22,8 @@ export interface Target {
   readonly token: string | null;
   readonly dialTimeoutMs: number;
   readonly dial?: Dial;
+  /** Returns the token that replaces a rejected one. Without it, such a call counts as an error. */
+  readonly renewToken?: (rejected: string | null) => Promise<string | null>;
 }
 
 export interface CallListener {
@@ -30,6 +33,8 @@ export interface CallListener {
    */
   onAnswer(slot: number, code: number, message: string, atMs: number): void;
   onBytes?(slot: number, bytes: Buffer, from: number, to: number, atMs: number): void;
+  /** Sends the call of a slot again, and returns false if it must not be repeated. */
+  resend?(slot: number): boolean;
   onBatch(): void;
   onLost(index: number, slots: readonly number[], reason: string): void;
   /** Called when a lost connection is open again. */
@@ -107,7 +112,18 @@ export class ConnectionSet implements ConnectionOwner, LoadConnections {
   }
 
   onAnswer(connection: LoadConnection, slot: number, code: number, message: string): void {
-    this.#listener.onAnswer(slot, code, message, connection.receivedMs);
+    const { renewToken } = this.#target;
+    if (code === 0 || renewToken === undefined || !isTokenError({ message })) {
+      this.#listener.onAnswer(slot, code, message, connection.receivedMs);
+      return;
+    }
+    const resend = (token: string | null): void => {
+      connection.setToken(token);
+      if (this.#listener.resend?.(slot)) return;
+      this.#listener.onAnswer(slot, code, message, connection.receivedMs);
+      this.#listener.onBatch();
+    };
+    renewToken(connection.token).then(resend, () => resend(connection.token));
   }
 
   onBatch(): void {

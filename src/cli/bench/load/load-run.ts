@@ -54,6 +54,8 @@ export class LoadRun implements CallListener {
   readonly #startMs: Float64Array;
   readonly #sentMs: Float64Array;
   readonly #isFlying: Uint8Array;
+  /** Number of each slot's request, or -1 once it has been sent again. */
+  readonly #numbers: Float64Array;
   #flying = 0;
   #free: number[] = [];
   readonly #parked = new Set<number>();
@@ -80,6 +82,7 @@ export class LoadRun implements CallListener {
     this.#startMs = new Float64Array(plan.clients);
     this.#sentMs = new Float64Array(plan.clients);
     this.#isFlying = new Uint8Array(plan.clients);
+    this.#numbers = new Float64Array(plan.clients);
   }
 
   /** Opens the connections before the run, so that connecting is not part of the measured time. */
@@ -136,6 +139,15 @@ export class LoadRun implements CallListener {
     else if (unexpected !== null) this.errors.add(unexpected);
     else this.latencies.record(latencyMs);
     this.#free.push(slot);
+  }
+
+  resend(slot: number): boolean {
+    const [connection, number] = [this.#set.of(slot), this.#numbers[slot]!];
+    if (connection === null || number < 0) return false;
+    this.#numbers[slot] = -1;
+    connection.start(slot, this.#source.next(number, this.#startMs[slot]!, slot));
+    connection.flush();
+    return true;
   }
 
   onBatch(): void {
@@ -214,6 +226,7 @@ export class LoadRun implements CallListener {
     this.#sentMs[slot] = now;
     this.#isFlying[slot] = 1;
     this.#flying++;
+    this.#numbers[slot] = this.issued;
     connection.start(slot, this.#source.next(this.issued, startMs, slot));
     this.issued++;
     const index = slot % this.#set.size;

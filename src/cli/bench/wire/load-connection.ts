@@ -20,6 +20,7 @@ import {
   putPing,
   putSettings,
   putSettingsAck,
+  RepeatedBlock,
   Setting,
   uint31At,
   uint32At,
@@ -61,6 +62,7 @@ export interface ConnectionOwner {
 export class LoadConnection {
   readonly #socket: Socket;
   readonly #owner: ConnectionOwner;
+  #fields: RequestFields;
   readonly #send: SendSide;
   readonly #decoder = new HpackDecoder(0, BLOCK_BYTES_MAX);
   /** Arrival time of the bytes being handled, in milliseconds of performance.now(). */
@@ -89,6 +91,7 @@ export class LoadConnection {
   constructor(socket: Socket, fields: RequestFields, owner: ConnectionOwner) {
     this.#socket = socket;
     this.#send = new SendSide(headOf(fields));
+    this.#fields = fields;
     this.#owner = owner;
     socket.on("data", (chunk: Buffer) => this.#receive(chunk));
     socket.on("error", (error: Error) => this.#end(error.message));
@@ -107,6 +110,15 @@ export class LoadConnection {
 
   get isUsable(): boolean {
     return !this.#retired && !this.#lost && this.#isReady;
+  }
+
+  get token(): string | null {
+    return this.#fields.token;
+  }
+
+  setToken(token: string | null): void {
+    this.#fields = { ...this.#fields, token };
+    this.#send.head = new RepeatedBlock(headOf(this.#fields));
   }
 
   get isBusy(): boolean {

@@ -43,12 +43,12 @@ export class SendSide {
   #streamWindowBytes = DEFAULT_WINDOW_BYTES;
   #windowBytes = DEFAULT_WINDOW_BYTES;
   #nextStreamId = 1;
-  readonly #head: RepeatedBlock;
+  head: RepeatedBlock;
   #waiting: Waiting[] = [];
 
   /** `head` has the names and values of all requests' headers in turns. */
   constructor(head: readonly string[]) {
-    this.#head = new RepeatedBlock(head);
+    this.head = new RepeatedBlock(head);
   }
 
   get isExhausted(): boolean {
@@ -150,7 +150,7 @@ export class SendSide {
     const streamId = this.#nextStreamId;
     this.#nextStreamId += 2;
     this.streams.set(streamId, slot);
-    writeHeaders(this.out, this.encoder, streamId, this.#head, false, this.frameBytesMax);
+    writeHeaders(this.out, this.encoder, streamId, this.head, false, this.frameBytesMax);
     return streamId;
   }
 
