@@ -42,7 +42,9 @@ export const authDivergences: readonly Divergence[] = [
     section: "users",
     topic: "Client certificates without a common name, with `--client-cert-auth`",
     etcd: "Can list members and grant leases",
-    cairn: "Get `etcdserver: user name is empty` until the client logs in",
+    cairn:
+      "Get `etcdserver: user name is empty` until the client logs in. So that `etcdctl endpoint health` passes, " +
+      "a gRPC read of `health` gets `permission denied`, and alarms can be listed",
   },
   {
     id: "permission-granted-again",

@@ -70,6 +70,13 @@ export const settingDivergences: readonly Divergence[] = [
     cairn: "Apply only to [`cairn ctl`](../guides/tools.md) and the archive",
   },
   {
+    id: "insecure-discovery-with-a-ca",
+    section: "settings",
+    topic: "`gateway --insecure-discovery` with `--trusted-ca-file`",
+    etcd: "Does not verify the discovered members",
+    cairn: "Verifies them",
+  },
+  {
     id: "otlp-headers",
     section: "settings",
     topic: "`OTEL_EXPORTER_OTLP_HEADERS`",
