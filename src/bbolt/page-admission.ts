@@ -6,22 +6,34 @@
  * This protects the cached pages of other clients. It also lets the pages of a scan become garbage
  * while they are young, so that they are freed without a full collection.
  */
-import type { Page } from "./page.ts";
+import { LONG_RUN_BYTES, type Page } from "./page.ts";
 
 /** Number of page ids that are remembered; a power of two. */
 const HISTORY_COUNT = 2048;
 const RECENT_COUNT = 4;
+/**
+ * Number of reads after which a long run may evict other pages. Only a full collection frees an evicted page, so
+ * long runs that took turns in the cache would pile up as garbage.
+ */
+const LONG_RUN_READS = 16;
 
 export class PageAdmission {
   readonly #history = new Int32Array(HISTORY_COUNT);
+  /** Number of reads of each page in `#history`. */
+  readonly #readCounts = new Uint8Array(HISTORY_COUNT);
   readonly #recent: (Page | null)[] = new Array(RECENT_COUNT).fill(null);
   #next = 0;
 
   /** Notes a page that was read from the file, and returns whether it belongs in the cache. */
-  admits(page: Page): boolean {
+  admits(page: Page, hasRoom: boolean): boolean {
+    if (!page.isLeaf) return true;
     const slot = page.pageId & (HISTORY_COUNT - 1);
-    if (!page.isLeaf || this.#history[slot] === page.pageId) return true;
+    const readCount = this.#history[slot] === page.pageId ? this.#readCounts[slot]! + 1 : 1;
+    const isAdmitted =
+      readCount >= (hasRoom || page.bytes.length <= LONG_RUN_BYTES ? 2 : LONG_RUN_READS);
     this.#history[slot] = page.pageId;
+    this.#readCounts[slot] = isAdmitted ? 1 : readCount;
+    if (isAdmitted) return true;
     this.keepRecent(page);
     return false;
   }

@@ -3,7 +3,7 @@ import { utf8 } from "../base/bytes.ts";
 import { attempt, DiskError } from "../io/index.ts";
 import { FaultDisk } from "../io/testing/fault-disk.ts";
 import { commitSteps, joinRuns } from "./commit-plan.ts";
-import { NO_CHECKSUM } from "./page.ts";
+import { NO_CHECKSUM, PAGE_OVERHEAD_BYTES } from "./page.ts";
 import { PageAdmission } from "./page-admission.ts";
 import { PagedFile } from "./paged-file.ts";
 import { branch, builtFile, leaf, PAGE_BYTES, runOf } from "./testing/built-pages.ts";
@@ -192,9 +192,25 @@ test("a leaf enters the cache if it is read again within 2048 pages", () => {
   const admittedOf = (count) => {
     const admission = new PageAdmission();
     const leaves = Array.from({ length: count }, (_, i) => ({ pageId: 2 + i, isLeaf: true }));
-    return [...leaves, ...leaves].filter((page) => admission.admits(page)).length;
+    return [...leaves, ...leaves].filter((page) => admission.admits(page, true)).length;
   };
   expect([2048, 4096].map(admittedOf)).toEqual([2048, 0]);
+});
+
+test.each([
+  [42, 100, 2],
+  [42, 33, 16],
+  [10, 32, 2],
+])("popular leaf %d enters a cache of %d pages after %d reads", (id, pageCount, readCount) => {
+  const { file, misses } = setup();
+  file.scaleCache((pageCount * PAGE_BYTES + PAGE_OVERHEAD_BYTES) / (1 << 20));
+  misses("cachedPage", [3]);
+  for (let read = 0; read < readCount; read++) {
+    expect(file.cachedBytes).toBe(PAGE_BYTES + PAGE_OVERHEAD_BYTES);
+    file.forget(id);
+    expect(misses("page", [id])).toEqual([id]);
+  }
+  expect(file.cachedBytes).toBeGreaterThan(32 * PAGE_BYTES);
 });
 
 test.each([

@@ -4,7 +4,9 @@ import { expect, test } from "bun:test";
 import {
   decodeKeyValue,
   decodeRangeRequest,
+  decodeRangeResponse,
   decodeTxnRequest,
+  EncodedMessage,
   type EtcdError,
   encodeRangeRequest,
   encodeTxnRequest,
@@ -76,6 +78,24 @@ function received<Request>(
 function keysOf(kvs: readonly Uint8Array[] | undefined): string[] {
   return (kvs ?? []).map((kv) => utf8Text(decodeKeyValue(kv).key));
 }
+
+test("a get of a large value sends the stored record, which a later write does not change", () => {
+  const { server, store } = open();
+  putKey(store, "a", "1".repeat(100_000));
+  const writer = new ProtoWriter();
+  encodeRangeRequest(writer, { key: utf8("a"), serializable: true });
+  let answer;
+  const succeed = (response) => (answer = response);
+  server.range(decodeRangeRequest(writer.finish()), { ...newTestCall(), succeed });
+  expect(answer).toBeInstanceOf(EncodedMessage);
+  expect(answer.pieces.some(({ buffer }) => buffer === store.getRecord(utf8("a")).buffer)).toBe(
+    true,
+  );
+  putKey(store, "a", "2".repeat(100_000));
+  const { kvs, count, more } = decodeRangeResponse(Buffer.concat(answer.pieces));
+  expect([utf8Text(kvs[0].value), count, more]).toEqual(["1".repeat(100_000), 1, false]);
+  expect(decodeKeyValue(answer.plain().kvs[0]).value).toHaveLength(100_000);
+});
 
 test("a waiting range reads what it was asked, whatever becomes of the buffer it came in", () => {
   const { server, finish } = open();
