@@ -2,6 +2,8 @@ import { describe, expect, test } from "bun:test";
 import fc from "fast-check";
 import { runs } from "../../io/testing/test-seed.ts";
 import { ProtoWriter } from "../index.ts";
+import { FRAME_HEADER_BYTES } from "./frame.ts";
+import { writeHeaders } from "./header-writer.ts";
 import { HeaderList, HpackDecoder, HpackResult } from "./hpack-decoder.ts";
 import { HpackEncoder, RepeatedBlock } from "./hpack-encoder.ts";
 import { huffmanBytes, huffmanDecode, huffmanEncode } from "./huffman.ts";
@@ -190,6 +192,25 @@ test("RepeatedBlock shrinks to indexes and survives other blocks and table chang
     const second = send(trailers);
     expect(second.fields).toEqual(["grpc-status", "0"]);
     if (round === 5) expect([first.bytes, second.bytes]).toEqual([2, 1]);
+  }
+});
+
+test("constant fields of responses shrink to indexes, also after the peer has resized its table", () => {
+  const encoder = new HpackEncoder();
+  const decoder = new HpackDecoder(4096, LIST_BYTES_MAX);
+  const send = (etag) => {
+    const fields = [":status", "200", "cache-control", "no-cache", "etag", etag];
+    fields.push("content-security-policy", "default-src 'none'; ".repeat(8), "vary", "Accept");
+    const writer = new ProtoWriter();
+    writeHeaders(writer, encoder, 1, fields, true, 16_384);
+    const block = Buffer.from(writer.finish().subarray(FRAME_HEADER_BYTES));
+    expect(decodeHex(decoder, block.toString("hex"))).toEqual(fields);
+    return block.length;
+  };
+  for (const tableBytes of [4096, 0, 65_536, 60, 250, 400, 4096]) {
+    encoder.setPeerTableBytes(tableBytes);
+    const sizes = ["1", "2", "3"].map(send);
+    expect(sizes[2] === 8).toBe(tableBytes >= 400);
   }
 });
 
