@@ -18,6 +18,11 @@ export class ResponseMemory {
     this.#signal = signal;
   }
 
+  /** True if `hold` may reject more than a small response. */
+  get isScarce(): boolean {
+    return this.#answers.isPressed;
+  }
+
   /** Counts more bytes. Returns false if there is no room for them. A small response always fits. */
   hold(bytes: number): boolean {
     if (this.#bytes + bytes >= SMALL_ANSWER_BYTES && !this.#answers.allows(bytes)) return false;

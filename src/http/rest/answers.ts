@@ -12,7 +12,6 @@ import {
 } from "../../api/index.ts";
 import { sizedResponse } from "../fetch/sized-response.ts";
 import { httpStatus } from "../json/index.ts";
-import { jsonBytes } from "./names.ts";
 
 export const JSON_TYPE = "application/json; charset=utf-8";
 const PREFIX_QUOTA = /^etcdserver: (?:quota|rate limit) exceeded for prefix /;
@@ -91,17 +90,13 @@ export function entityTag(revision: number): string {
   return `"${revision}"`;
 }
 
-/** A key with its value and its history, for JSON. */
-export function entryOf(record: KeyValue) {
-  return { key: jsonBytes(record.key), value: jsonBytes(record.value), ...numbersOf(record) };
-}
-
-export function numbersOf({ lease, expires_ms, ttl_ms, ...numbers }: KeyValue) {
+export function numbersOf(record: KeyValue) {
+  const { lease, expires_ms, ttl_ms } = record;
   return {
-    revision: numbers.mod_revision,
-    created: numbers.create_revision,
-    version: numbers.version,
-    ...(lease === 0n ? {} : { lease: lease.toString(16) }),
+    revision: record.mod_revision,
+    created: record.create_revision,
+    version: record.version,
+    lease: lease === 0n ? undefined : lease.toString(16),
     expiresAt: expires_ms === undefined ? undefined : new Date(expires_ms).toISOString(),
     ttlMs: ttl_ms,
   };

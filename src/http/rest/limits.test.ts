@@ -60,6 +60,34 @@ test.each([
   expect(answers.bytes).toBe(0);
 });
 
+test.each(["list=json", "list=ndjson&search=v", "list=export"])(
+  "a stalled reader of ?%s holds one part, whatever the record cache and the deadlines",
+  async (query) => {
+    const { world, answers, send, done, text } = setup();
+    for (let i = 0; i < 120; i++) world.put(`k/${i}`, "v".repeat(6000));
+    world.run();
+    // A transaction reads without a bound, and leaves all records in the cache as one block.
+    await text("POST /txn", {}, '{"then":[{"get":"k/","prefix":true}]}');
+    for (const count of [120, 121]) {
+      const response = await done(send(`GET /kv/k/?${query}`));
+      await world.settle();
+      expect(answers.bytes).toBeWithin(60_000, 72_000);
+      expect((await done(response.text())).match(/"version":/g).length).toBeGreaterThanOrEqual(
+        count,
+      );
+      expect(await text("PUT /kv/k/a?ttl=1h", {}, "v")).toStartWith("20");
+    }
+  },
+);
+
+test("a list is served in small parts while others fill the budget for unread responses", async () => {
+  const { world, answers, text } = setup();
+  for (let i = 0; i < 100; i++) world.put(`k/${i}`, "v".repeat(1000));
+  const whole = await text("GET /kv/k/?list=json");
+  answers.open().add(answers.bytesMax);
+  expect(await text("GET /kv/k/?list=json")).toBe(whole);
+});
+
 test("a response without room is rejected, and a write is not said to have failed", async () => {
   const { world, answers, text } = setup();
   world.put("a", "v".repeat(100_000));

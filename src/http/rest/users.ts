@@ -22,7 +22,7 @@ import { base64Bytes, base64Text, utf8, utf8Text } from "../../base/bytes.ts";
 import { bareToken } from "../bare-token.ts";
 import type { ConnectionInfo } from "../fetch/fetch-handler.ts";
 import { Refusal } from "./answers.ts";
-import { type MemberCallParts, pacedClient, reportFailure } from "./member-calls.ts";
+import { type MemberCallParts, pacedClient, RequestCalls } from "./member-calls.ts";
 
 /** Maximum number of verified passwords that are remembered. */
 const VERIFIED_MAX = 1000;
@@ -55,20 +55,21 @@ export class Users {
   async serve<Result>(
     request: Request,
     info: ConnectionInfo,
-    act: (context: CallContext) => Promise<Result>,
+    act: (context: CallContext, calls: RequestCalls) => Promise<Result>,
   ): Promise<Result> {
     const given = request.headers.get("authorization") ?? "";
     const credentials = BASIC.exec(given)?.[1];
+    const calls = new RequestCalls(this.#parts);
     let context: CallContext | undefined;
     try {
       context =
         credentials === undefined
           ? contextOf(info, bareToken(given) || null, { user: null })
           : contextOf(info, null, { user: await this.#verify(info, credentials, request) });
-      return await act(context);
+      return await act(context, calls);
     } catch (error) {
       if (context !== undefined && error instanceof EtcdError)
-        reportFailure(this.#parts, routeOf(request), context, error);
+        calls.reportFailure(routeOf(request), context, error);
       if (!UNKNOWN_CALLER.includes(error as EtcdError)) throw error;
       const text = error === errUserEmpty ? "a user name and password are required" : `${error}`;
       throw new Refusal(401, text.replace("etcdserver: ", ""), {
@@ -106,12 +107,13 @@ export class Users {
   ): Promise<VerifiedUser | null> {
     const { signal } = request;
     const [, name, password] = /^([^:]*):(.*)$/s.exec(utf8Text(base64Bytes(credentials))) ?? [];
+    const calls = new RequestCalls(this.#parts);
     const anonymous = contextOf(info, null, undefined);
     if (name === undefined) {
-      reportFailure(this.#parts, routeOf(request), anonymous, errAuthFailed);
+      calls.reportFailure(routeOf(request), anonymous, errAuthFailed);
       throw errAuthFailed;
     }
-    const { auth } = pacedClient(this.#parts, anonymous);
+    const { auth } = pacedClient(calls, anonymous);
     const login: Login = { user: null };
     try {
       for (let logins = 0; logins < LOGINS_MAX && login.user === null; logins++) {
@@ -126,7 +128,7 @@ export class Users {
       throw new Refusal(429, "too many requests to log in; retry later", { "Retry-After": "10" });
     }
     if (login.user !== null) return login.user;
-    reportFailure(this.#parts, routeOf(request), anonymous, errUsersKeepChanging);
+    calls.reportFailure(routeOf(request), anonymous, errUsersKeepChanging);
     throw errUsersKeepChanging;
   }
 }
