@@ -76,14 +76,14 @@ export function checked(result: LoadResult): LoadResult {
 }
 
 /** Writes the first `count` keys, a hundred in a transaction. */
-export async function fillKeys(cluster: Cluster, count: number): Promise<void> {
+export async function fillKeys(cluster: Cluster, count: number, value = VALUE): Promise<void> {
   const source: RequestSource = {
     path: "/etcdserverpb.KV/Txn",
     next: (index) => {
       const from = index * KEYS_PER_TXN;
       const length = Math.min(KEYS_PER_TXN, count - from);
       const success = Array.from({ length }, (_, i) => ({
-        request_put: { key: keyAt(from + i), value: VALUE },
+        request_put: { key: keyAt(from + i), value },
       }));
       return envelope((writer) => encodeTxnRequest(writer, { success }));
     },

@@ -2,26 +2,34 @@
  * `npm run bench:compare`: the same work on a real etcd and on cairn, in turns. A whole run writes the tables of
  * docs/benchmarks.md; `--help` describes shorter runs.
  */
-import { mkdirSync, readFileSync } from "node:fs";
+import { mkdirSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { join, resolve } from "node:path";
+import { resolve } from "node:path";
 import { parseArgs } from "node:util";
 import { buildAot } from "../../../build/aot.ts";
 import { AOT_TARGET, isOwn } from "../../../build/targets.ts";
 import { isolate } from "../../support/faults/system.ts";
-import { repositoryDirectory } from "../../support/reference.ts";
-import { DEGRADED_SCENARIOS } from "./degraded/scenarios.ts";
 import { aboutRun, digestsOf, etcdVersion } from "./machine.ts";
-import { describeRounds, publish, type StoredRun, storeRun } from "./published.ts";
-import { newerPublishedEtcd, TABLE_HEAD, tableLines } from "./report.ts";
+import {
+  describeRounds,
+  newerPublishedEtcd,
+  publish,
+  type StoredRun,
+  storeRun,
+  TABLES,
+  type Table,
+} from "./published.ts";
+import { TABLE_HEAD, tableLines } from "./report.ts";
 import { type RunPlan, resultOf, runAll } from "./run.ts";
-import { SCENARIOS } from "./workloads.ts";
 
-const PAGE = join(repositoryDirectory, "docs", "benchmarks.md");
-const ALL = [...SCENARIOS, ...DEGRADED_SCENARIOS];
-const [HEALTHY, DEGRADED, NAMES] = [SCENARIOS, DEGRADED_SCENARIOS, ALL].map((scenarios) =>
-  scenarios.map(({ name }) => name),
+const ALL = Object.values(TABLES).flat();
+const [HEALTHY, COSTS, DEGRADED, NAMES] = [TABLES.healthy, TABLES.costs, TABLES.degraded, ALL].map(
+  (scenarios) => scenarios.map(({ name }) => name),
 );
+const GROUPS = new Map([
+  ["costs", COSTS],
+  ["degraded", DEGRADED],
+]);
 const IS_ROOT = process.getuid?.() === 0;
 const HELP = `npm run bench:compare -- [options]
 
@@ -33,11 +41,12 @@ and with an etcd that is at least as new as the published one. Any other run jus
 reads through RangeStream, or in pages if etcd is older than 3.7.
 
 The scenarios with degraded links and disks need root, and add about 10 minutes. --only degraded runs all of them.
-Theirs is the only table that a run with --only can write.
+--only costs measures the CPU time of single operations. These are the only tables that a run with --only can write.
 
   --quick       check that the benchmark works: one round, with a tenth of the durations and sizes
   --only NAMES  run only these scenarios, separated by commas:
                 ${HEALTHY.join(", ")}
+                costs: ${COSTS.join(", ")}
                 degraded: ${DEGRADED.join(", ")}
   --etcd-build TEXT
                 sentences that say where the etcd executable comes from, which are printed with the tables
@@ -65,8 +74,8 @@ function fail(why: string): never {
 
 function planOf(): RunPlan {
   const names =
-    values.only?.split(",").flatMap((name) => (name === "degraded" ? DEGRADED : name)) ??
-    (IS_ROOT ? NAMES : HEALTHY);
+    values.only?.split(",").flatMap((name) => GROUPS.get(name) ?? name) ??
+    (IS_ROOT ? NAMES : [...HEALTHY, ...COSTS]);
   const unknown = names.find((name) => !NAMES.includes(name));
   if (unknown !== undefined) fail(`there is no scenario "${unknown}"; use ${NAMES.join(", ")}`);
   const rounds = values.rounds ?? (values.quick ? "1" : "3");
@@ -82,7 +91,11 @@ function planOf(): RunPlan {
 async function main(): Promise<void> {
   if (values.help) return console.log(HELP);
   const plan = planOf();
-  const newer = newerPublishedEtcd(readFileSync(PAGE, "utf8"), etcdVersion());
+  const isWhole = values.only === undefined && !values.quick;
+  const tables = (Object.keys(TABLES) as Table[]).filter((table) =>
+    table === "healthy" ? isWhole : TABLES[table].every((each) => plan.scenarios.includes(each)),
+  );
+  const newer = tables.map((table) => newerPublishedEtcd(table, etcdVersion())).find(Boolean);
   if (plan.scenarios.some(({ name }) => DEGRADED.includes(name))) {
     if (!IS_ROOT) fail("the degraded scenarios need root");
     isolate();
@@ -95,7 +108,6 @@ async function main(): Promise<void> {
     ((values.quick || plan.rounds !== 3) && "they need three full rounds");
   const refusal = reason && `The tables are not replaced, because ${reason}.`;
   if (refusal) console.log(refusal);
-  const isWhole = values.only === undefined && !values.quick;
   const aot =
     values.aot ?? (isWhole && isOwn(AOT_TARGET) ? (await buildAot()).executable : undefined);
   mkdirSync(plan.directory, { recursive: true });
@@ -125,12 +137,8 @@ async function main(): Promise<void> {
     },
   );
   console.log(`\n${describeRounds(run.rounds)}`);
-  const hasDegraded = DEGRADED_SCENARIOS.every((scenario) => plan.scenarios.includes(scenario));
   if (refusal) console.log(refusal);
   else if (Object.keys(run.rounds).length > 0) {
-    const tables = ([isWhole && "healthy", hasDegraded && "degraded"] as const).filter(
-      (each) => each !== false,
-    );
     for (const table of tables) storeRun(table, run);
     tables.forEach(publish);
   }

@@ -3,10 +3,16 @@ import { cpSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { repositoryDirectory } from "../../support/reference.ts";
-import { describeRounds, generatedPages, storeRun, TABLES } from "./published.ts";
+import {
+  describeRounds,
+  generatedPages,
+  newerPublishedEtcd,
+  storedTables,
+  storeRun,
+} from "./published.ts";
 import { runRounds } from "./rounds.ts";
 
-test.each(Object.keys(TABLES))("the published %s tables match the stored results", (table) => {
+test.each(storedTables())("the published %s tables match the stored results", (table) => {
   const pages = generatedPages(table);
   expect(pages).not.toBeEmpty();
   for (const [path, text] of pages)
@@ -31,6 +37,14 @@ test.each([
   const rounds = await runRounds(3, async () => ({ withheldPercent: withheld[count++] ?? 0 }));
   expect(count).toBe(withheld.length);
   expect(rounds.flatMap((each) => (each.isDiscarded ? [] : each.withheldPercent))).toEqual(kept);
+});
+
+test("only an etcd that is at least as new may replace a published table", () => {
+  const published = newerPublishedEtcd("healthy", "3.5.30");
+  expect(published).toMatch(/^3\.\d+\.\d+$/);
+  expect(newerPublishedEtcd("healthy", `${published}-rc.1`)).toBe(published);
+  for (const version of [published, "3.100.0"])
+    expect(newerPublishedEtcd("healthy", version)).toBeUndefined();
 });
 
 test("a table shows the stored rounds that count, and no infinite factor", () => {
@@ -62,4 +76,14 @@ test("a table shows the stored rounds that count, and no infinite factor", () =>
   rounds["1,000 TLS clients connect at once"][0].isDiscarded = false;
   storeRun("degraded", { about: "", etcdBuild: "Another build.", rounds }, root);
   expect(generatedPages("degraded", root)[0][1]).toContain("same as above.\nIn some rounds");
+
+  const put = {
+    withheldPercent: 0,
+    etcd: { cpuMs: 4, peakMiB: 9 },
+    cairn: { cpuMs: 8, peakMiB: 3 },
+  };
+  storeRun("costs", { about: "", etcdBuild: "", rounds: { "put, 1 MB": [put] } }, root);
+  const [[, costs]] = generatedPages("costs", root);
+  expect(costs).toContain("| put, 1 MB | 4.0 | 8.0 | **0.50** |\n| its peak MiB | 9 | 3 | 3.0 |");
+  expect(costs).toContain("| HTTP get |  |  | failed |");
 });

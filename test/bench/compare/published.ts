@@ -1,15 +1,16 @@
 /** Stores the results of the current run, and generates the published tables from them. Run it to rewrite the tables. */
-import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { repositoryDirectory } from "../../support/reference.ts";
+import { COST_SCENARIOS } from "./costs.ts";
 import { DEGRADED_SCENARIOS } from "./degraded/scenarios.ts";
 import { readmeText } from "./readme.ts";
-import { degradedText, replaceGenerated, reportText } from "./report.ts";
+import { costsText, degradedText, replaceGenerated, reportText } from "./report.ts";
 import { isDisturbed, type Round, WITHHELD_PERCENT_MAX } from "./rounds.ts";
 import { resultOf } from "./run.ts";
 import { SCENARIOS } from "./workloads.ts";
 
-export const TABLES = { healthy: SCENARIOS, degraded: DEGRADED_SCENARIOS };
+export const TABLES = { healthy: SCENARIOS, costs: COST_SCENARIOS, degraded: DEGRADED_SCENARIOS };
 export type Table = keyof typeof TABLES;
 
 export interface StoredRun {
@@ -44,6 +45,19 @@ function readRun(table: Table, root: string): StoredRun {
   );
 }
 
+/** Returns the tables that have stored results. */
+export function storedTables(): Table[] {
+  const tables = Object.keys(TABLES) as Table[];
+  return tables.filter((table) => existsSync(join(repositoryDirectory, fileOf(table))));
+}
+
+/** Returns the version of etcd in a published table if it is newer than `version`. */
+export function newerPublishedEtcd(table: Table, version: string): string | undefined {
+  if (!storedTables().includes(table)) return undefined;
+  const published = readRun(table, repositoryDirectory).etcdVersion;
+  return Bun.semver.order(published, version) > 0 ? published : undefined;
+}
+
 export function describeRounds(rounds: StoredRun["rounds"]): string {
   const all = Object.values(rounds).flat();
   const kept = all.filter(({ isDiscarded }) => !isDiscarded);
@@ -55,7 +69,7 @@ export function describeRounds(rounds: StoredRun["rounds"]): string {
   );
 }
 
-/** Describes the conditions of a run. The second table on the page repeats them only if they differ from the first one's. */
+/** Describes the conditions of a run. The later tables on the page repeat them only if they differ from the first one's. */
 function describeConditions(table: Table, run: StoredRun, root: string): string {
   const first = readRun("healthy", root);
   const isSame =
@@ -85,6 +99,8 @@ export function generatedPages(table: Table, root = repositoryDirectory): [strin
     const path = join(root, name);
     return [path, replaceGenerated(readFileSync(path, "utf8"), text, command)];
   };
+  if (table === "costs")
+    return [page("docs/benchmarks.md", costsText(about, results), "the comparison of costs")];
   if (table === "degraded")
     return [page("docs/benchmarks.md", degradedText(about, results), "the degraded comparison")];
   return [
@@ -100,4 +116,4 @@ export function publish(table: Table): void {
   }
 }
 
-if (import.meta.main) for (const table of Object.keys(TABLES) as Table[]) publish(table);
+if (import.meta.main) for (const table of storedTables()) publish(table);

@@ -3,13 +3,7 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { DEGRADED_SCENARIOS } from "./degraded/scenarios.ts";
 import { readmeText } from "./readme.ts";
-import {
-  degradedText,
-  newerPublishedEtcd,
-  replaceGenerated,
-  reportText,
-  tableLines,
-} from "./report.ts";
+import { degradedText, replaceGenerated, reportText, tableLines } from "./report.ts";
 import { medians, summarize } from "./run.ts";
 import { SCENARIOS } from "./workloads.ts";
 
@@ -106,15 +100,6 @@ test("the degraded table has its own place on the page", () => {
   const changed = replaceGenerated(page, "new", "the degraded comparison");
   expect(changed).toContain("degraded comparison writes from here -->\n\nnew\n\n<!--");
   expect(changed).toStartWith(page.slice(0, page.indexOf("<!-- to here -->")));
-});
-
-test("only an etcd that is at least as new may replace the published tables", () => {
-  const page = readFileSync(join(import.meta.dir, "../../../docs/benchmarks.md"), "utf8");
-  const published = newerPublishedEtcd(page, "3.5.30");
-  expect(published).toMatch(/^3\.\d+\.\d+$/);
-  expect(newerPublishedEtcd(page, `${published}-rc.1`)).toBe(published);
-  for (const version of [published, "3.100.0"])
-    expect(newerPublishedEtcd(page, version)).toBeUndefined();
 });
 
 test.each([

@@ -1,4 +1,5 @@
 /** The generated part of docs/benchmarks.md: the headline table, the machine, and a table of all other rows. */
+import { COST_SCENARIOS } from "./costs.ts";
 import { DEGRADED_SCENARIOS, P99 } from "./degraded/scenarios.ts";
 import type { Result } from "./run.ts";
 import { type Measurement, type Row, SCENARIOS } from "./workloads.ts";
@@ -11,6 +12,11 @@ const DEGRADED_HEAD =
   "| situation | figure | etcd | cairn | factor | etcd's p99 in ms | cairn's p99 in ms | incidents |\n" +
   "|---|---|--:|--:|--:|--:|--:|---|";
 
+const COSTS_HEAD =
+  "### Where cairn costs more\n\n" +
+  "`npm run bench:compare -- --only costs` measures [single operations](internals/benchmark-method.md#single-operations) on one member.\n\n" +
+  "| CPU time in ms | etcd | cairn | factor |\n|---|--:|--:|--:|";
+
 export function reportText(about: string, results: ReadonlyMap<Measurement, Result>): string {
   const table = (isHeadline: boolean) => {
     const lines = SCENARIOS.flatMap(({ measurements }) => measurements).flatMap((measurement) => {
@@ -20,6 +26,18 @@ export function reportText(about: string, results: ReadonlyMap<Measurement, Resu
     return [TABLE_HEAD, ...lines].join("\n");
   };
   return [table(true), about, "The same run also measured these loads:", table(false)].join("\n\n");
+}
+
+export function costsText(about: string, results: ReadonlyMap<Measurement, Result>): string {
+  const lines = COST_SCENARIOS.flatMap(({ measurements }) => measurements).flatMap((measurement) =>
+    measurement.rows.map((row, at) => {
+      const result = results.get(measurement);
+      const cells = result === undefined ? ["", "", "failed"] : cellsOf(result, row);
+      const name = at === 0 ? measurement.name : `its ${row.unit}`;
+      return `| ${[name, ...cells].join(" | ")} |`;
+    }),
+  );
+  return [COSTS_HEAD, ...lines, "", about].join("\n");
 }
 
 export function degradedText(about: string, results: ReadonlyMap<Measurement, Result>): string {
@@ -97,12 +115,6 @@ function factorOf(result: Result, { key, isRate, isCount }: Row): string {
   );
   const shown = factor < 1 && text !== "1.00" ? `**${text}**` : text!;
   return result.rounds === 1 || !range.every(Number.isFinite) ? shown : `${shown} (${low}–${high})`;
-}
-
-/** Returns the version of etcd in the page's tables if it is newer than `version`. */
-export function newerPublishedEtcd(page: string, version: string): string | undefined {
-  const published = Array.from(page.matchAll(/beside etcd (\d\S*)\.$/gm), (match) => match[1]!);
-  return published.find((each) => Bun.semver.order(each, version) > 0);
 }
 
 /** The page with a new generated part; what people wrote around it stays. */

@@ -35,7 +35,7 @@ export interface RunListener {
   onFailure(where: string, failure: unknown): void;
 }
 
-/** The scenarios with their own number of rounds measure slow links and disks, and run only the default executable. */
+/** The scenarios with their own number of rounds have their own tables, and run only the default executable. */
 function storesOf({ aot }: RunPlan, { rounds }: Scenario): Store[] {
   return aot === undefined || rounds !== undefined ? ["etcd", "cairn"] : ["etcd", "cairn", "aot"];
 }
