@@ -1,5 +1,5 @@
 /** Clients that ask for much and read nothing, against a process-wide budget, over real sockets. */
-import { afterEach, expect } from "bun:test";
+import { afterEach, expect, test as quickTest } from "bun:test";
 import * as http2 from "node:http2";
 import * as net from "node:net";
 import {
@@ -13,6 +13,7 @@ import { long } from "../../../test/support/marks.ts";
 import { until } from "../../../test/support/until.ts";
 import type { RangeRequest, RangeResponseInit, UnaryCall } from "../../api/index.ts";
 import { BunClock } from "../../io/bun/index.ts";
+import { sizedResponse } from "../fetch/sized-response.ts";
 import { ByteBudget, OutputPool } from "../index.ts";
 import { testApplication } from "../testing/application.ts";
 
@@ -132,6 +133,41 @@ test("unread answers over HTTP/1.1 count as well", async () => {
   expect((await whole.text()).length).toBe(PAGE_BYTES);
   await until(() => budget.bytes === 0);
 });
+
+quickTest(
+  "pipelined requests reserve room for their responses, or lose their connection",
+  async () => {
+    const budget = new ByteBudget(4 * MEBI);
+    const held = Promise.withResolvers();
+    let servedCount = 0;
+    const handler = async () => {
+      servedCount++;
+      await held.promise;
+      return sizedResponse("x".repeat(30_000), 200, {});
+    };
+    const pool = new OutputPool(budget);
+    const fixture = await startFixture({}, { clock: new ReviewClock(), pool, fetch: handler });
+    cleanups.push(() => fixture.listener.stop(0));
+    const pipeline = (count) => {
+      const socket = net.connect(fixture.port, "127.0.0.1").on("error", () => {});
+      cleanups.push(() => socket.destroy());
+      socket.write("GET /a HTTP/1.1\r\nhost: x\r\n\r\n".repeat(count));
+      return socket;
+    };
+    const greedy = pipeline(1000).resume();
+    await until(() => (greedy.destroyed && budget.bytes === 0) || servedCount === 1000);
+    expect(servedCount * 30_000).toBeLessThan(4 * MEBI);
+    expect(fixture.listener.ended.counts.with("unread_answers").value).toBe(1);
+
+    servedCount = 0;
+    let received = "";
+    pipeline(50).on("data", (data) => (received += data));
+    await until(() => servedCount === 50);
+    expect(budget.bytes).toBeGreaterThan(49 * 30_000);
+    held.resolve();
+    await until(() => received.match(/HTTP\/1.1 200/g)?.length === 50 && budget.bytes === 0);
+  },
+);
 
 test("unfinished requests stay within a budget, short ones go on, and who leaves them is closed in time", async () => {
   const clock = new ReviewClock();
