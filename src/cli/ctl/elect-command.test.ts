@@ -1,10 +1,19 @@
 import { expect, test } from "bun:test";
+import { GrpcCode } from "../../api/index.ts";
 import { utf8 } from "../../base/bytes.ts";
 import { useFakeCluster } from "../../client/testing/fake-cluster.ts";
 import { runControl } from "./run-control.ts";
 
 const { member } = useFakeCluster();
 const key = utf8("e/a");
+
+async function elect(...args) {
+  const output = { stdout: "", stderr: "" };
+  const sink = (name) => ({ write: (data) => (output[name] += Buffer.from(data)) });
+  const io = { stdin: new Blob([]).stream(), stdout: sink("stdout"), stderr: sink("stderr") };
+  const code = await runControl(["elect", ...args], {}, io);
+  return { code, ...output };
+}
 
 test.each([
   ["is gone", []],
@@ -17,9 +26,23 @@ test.each([
     else if (name === "Campaign") call.answer({ header, leader: { key, rev: 5, lease: 10n } });
     else call.answer({ header, kvs });
   });
-  const output = { stdout: "", stderr: "" };
-  const sink = (name) => ({ write: (data) => (output[name] += data) });
-  const io = { stdin: new Blob([]).stream(), stdout: sink("stdout"), stderr: sink("stderr") };
-  const code = await runControl(["elect", "e", "me", "--endpoints", endpoint], {}, io);
-  expect([code, output]).toEqual([1, { stdout: "", stderr: "Error: elect: session expired\n" }]);
+  expect(await elect("e", "me", "--endpoints", endpoint)).toEqual({
+    code: 1,
+    stdout: "",
+    stderr: "Error: elect: session expired\n",
+  });
+});
+
+test("elect --listen prints each leader once, even one that campaigned before the last proclamation", async () => {
+  const endpoint = await member((_name, _request, call) => {
+    for (const [value, mod_revision] of [
+      ["first", 9],
+      ["first", 9],
+      ["second", 5],
+    ])
+      call.send({ kv: { key, value: utf8(value), mod_revision } });
+    call.finish(GrpcCode.PermissionDenied, "denied");
+  });
+  const { stdout } = await elect("--listen", "e", "--endpoints", endpoint);
+  expect(stdout).toBe("e/a\nfirst\ne/a\nsecond\n");
 });

@@ -103,6 +103,20 @@ test("a stream gives up if every new token is rejected, and never replaces its c
   expect(state.logIns).toBe(11);
 });
 
+test("a stream that has had a response does not send its requests again", async () => {
+  let renewals = 0;
+  const member = (name, _request, call) => {
+    if (name === "Authenticate") return call.answer({ token: "t" });
+    renewals++;
+    call.send({ ID: 1n });
+    reject(call, errInvalidAuthToken);
+  };
+  const client = await connect([member], { user: "u", password: "p" });
+  const responses = Array.fromAsync(client.lease.leaseKeepAlive([{ ID: 1n }]));
+  await expect(responses).rejects.toThrow(errInvalidAuthToken.message);
+  expect(renewals).toBe(1);
+});
+
 test("a second watch gets a new stream if the token of the first has expired", async () => {
   const state = { logIns: 0 };
   const client = await connect([withTokens(state)], { user: "u", password: "p" });

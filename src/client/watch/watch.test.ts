@@ -140,3 +140,25 @@ test.each([
   client.close();
   member.stop();
 });
+
+test("a new watch is not compared with the revision of watches that have ended", async () => {
+  const names = [];
+  let revision = 9;
+  const member = await FakeMember.start((name, { create_request }, call) => {
+    if (name !== "Watch") {
+      names.push(name);
+      call.answer({ header: { revision } });
+    } else if (create_request) call.send({ header: { revision }, created: true });
+  });
+  const client = new Client({ clock, endpoints: [member.endpoint] });
+  for await (const _created of client.watch.iterate({ key: utf8("k") })) break;
+  revision = 3;
+  await new Promise((onResponse) =>
+    client.watch.watch({ key: utf8("k") }, { onResponse, onEnd() {} }),
+  );
+  // A check of the revision would be sent before this call.
+  await client.kv.put({ key: utf8("other") });
+  expect([names, client.watch.watcherCount]).toEqual([["Put"], 1]);
+  client.close();
+  member.stop();
+});

@@ -1,6 +1,7 @@
 import { expect, test } from "bun:test";
 import { MESSAGE_FIELDS, RPCS } from "../../../api/index.ts";
 import { utf8 } from "../../../base/bytes.ts";
+import { GrpcProxy } from "./grpc-proxy.ts";
 import { Namespace } from "./namespace.ts";
 
 test("the keys of a lease are those within the namespace", () => {
@@ -72,6 +73,34 @@ test.each([
 ])("%s stays in the namespace with an empty %s", (path, field) => {
   expect(namespace.request(path, { [field]: utf8("") })).toEqual({ [field]: utf8("ns/") });
 });
+
+test.each(["Proclaim", "Resign"])("%s stays in the namespace with an empty name", (name) => {
+  const leader = { name: utf8(""), key: utf8("/7") };
+  expect(namespace.request(`/v3electionpb.Election/${name}`, { leader })).toEqual({
+    leader: { name: utf8("ns/"), key: utf8("ns//7") },
+  });
+});
+
+test.each(RPCS.filter((row) => row.serverStream && REWRITTEN.includes(nameOf(row))))(
+  "the proxy applies its namespace to the stream of $path",
+  async (row) => {
+    const [request, response] = [Promise.withResolvers(), Promise.withResolvers()];
+    const stream = async (_path, { onMessage }) => ({
+      send: request.resolve,
+      pause() {},
+      endSending: () => onMessage(filled(row.responseType, "ns/k")),
+    });
+    const proxy = new GrpcProxy({
+      client: { stream },
+      clock: { monotonicMs: () => 0 },
+      namespace: utf8("ns/"),
+    });
+    const call = { context: {}, send: response.resolve, onDrain() {}, onAbort() {} };
+    proxy.handlerOf(row)(filled(row.requestType, "k"), call);
+    expect(await request.promise).toEqual(filled(row.requestType, "ns/k"));
+    expect(await response.promise).toEqual(filled(row.responseType, "k"));
+  },
+);
 
 test("the quotas of others and the address of the archive are hidden", () => {
   const quotas = ["ns/a", "other", "ns", "ns/"].map((prefix) => ({ prefix: utf8(prefix) }));

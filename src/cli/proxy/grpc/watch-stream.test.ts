@@ -1,5 +1,10 @@
 import { expect, test } from "bun:test";
-import type { WatchCreateRequestInit, WatchResponse } from "../../../api/index.ts";
+import {
+  errInvalidAuthToken,
+  GrpcCode,
+  type WatchCreateRequestInit,
+  type WatchResponse,
+} from "../../../api/index.ts";
 import { budget, STEP_UNITS } from "../../../base/budget.ts";
 import { utf8, utf8Text } from "../../../base/bytes.ts";
 import type { WatchClient, WatchListener } from "../../../client/index.ts";
@@ -89,6 +94,17 @@ test("a watch that the cluster does not take up again ends under its own id", ()
     { ...created, watch_id: 4 },
     { ...REFUSAL, watch_id: 4, created: false },
   ]);
+});
+
+test("a watch that cannot resume because of its token ends the stream, so that the client reconnects", () => {
+  const { call, answer } = open();
+  const failures = [];
+  call.fail = ({ code }) => failures.push(code);
+  call.request({ create_request: { key: utf8("a") } });
+  answer(0, { created: true });
+  const cancel_reason = `rpc error: code = Unauthenticated desc = ${errInvalidAuthToken.message}`;
+  answer(0, { ...REFUSAL, cancel_reason });
+  expect([call.take().length, failures]).toEqual([1, [GrpcCode.Unavailable]]);
 });
 
 test("a watch that is canceled before the cluster answered has both its answers", () => {
