@@ -10,7 +10,8 @@ import {
   type WatchResponse,
 } from "../../api/index.ts";
 import { pause } from "../../io/index.ts";
-import { type Caller, isTokenError, type OpenStream, type StreamListener } from "./caller.ts";
+import { type ClientMethod, isTokenError, type OpenStream, type StreamListener } from "./caller.ts";
+import type { ClusterCaller } from "./cluster-caller.ts";
 import type { CallOptions } from "./options.ts";
 import { isRetriable, newBackoff, withoutCode } from "./retry.ts";
 
@@ -19,12 +20,7 @@ const DELAY_MS_MAX = 500;
 /** All that an observer of an election is told, whatever the cause. An expired token is the likely one. */
 const CLOSED_EARLY = "election: observe closed early";
 
-export interface RetryingCaller extends Caller {
-  readonly token: string | null;
-  readonly canLogIn: boolean;
-  readonly endpointCount: number;
-  renewToken(rejected: string | null): Promise<void>;
-}
+type RetryingCaller = ClusterCaller<ClientMethod, Uint8Array, Uint8Array>;
 
 /** Returns the error of a watch that was not created because of its token. A member leaves its stream open. */
 export function tokenErrorOf({
