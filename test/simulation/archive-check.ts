@@ -69,6 +69,7 @@ export class ArchiveCheck {
     }
     if (!this.isWhole()) this.#report("archive-late", "the newest writes are not archived");
     if (this.#found.length > 0) return this.#found;
+    for (const { timeline } of this.#surveys()) this.#checkMarks(timeline);
     const newest = this.#restore({ kind: "newest" }, "");
     const state = stateFingerprint({ state: newest });
     const expected = stateFingerprint(this.#leader);
@@ -90,16 +91,31 @@ export class ArchiveCheck {
     return settled(verifyTimeline(files, timeline, () => {}));
   }
 
+  /** A restore may succeed despite a wrong mark, which still misleads the listing and the bump after a takeover. */
+  #checkMarks(timeline: string): void {
+    const { files } = this.#archive;
+    const { logs, merged } = settled(files.listing(timeline, "log", "merged"));
+    const objects = [...merged, ...logs].flatMap((file) => settled(files.log(file)));
+    for (const { index, revision } of objects.flatMap(({ marks }) => marks)) {
+      if (this.#history.covers(revision)) continue;
+      this.#report("archive-moment", `the mark of entry ${index} has the revision ${revision}`);
+    }
+  }
+
   #checkRandomMoment(random: SeededRandom, calm: Period): void {
     const { timeline, moments } = random.pick(this.#surveys());
     if (moments === null) return;
     const { oldest, newest } = moments;
     const between = (from: number, to: number): number =>
       from + random.below(Math.max(0, to - from) + 1);
+    const roundDown = (index: number): number => index - (index % 16);
     const moment = random.pick<Moment>([
       { kind: "time", wallMs: between(oldest.wallMs, newest.wallMs) },
       { kind: "revision", revision: between(oldest.revision, newest.revision) },
-      { kind: "entry", index: Math.max(oldest.index, between(oldest.index, newest.index) & ~15) },
+      {
+        kind: "entry",
+        index: Math.max(oldest.index, roundDown(between(oldest.index, newest.index))),
+      },
     ]);
     this.#checkMoment(moment, timeline, calm);
   }

@@ -6,6 +6,7 @@
 import { writeFileSync } from "node:fs";
 import { parseArgs } from "node:util";
 import { PowerCut } from "../../src/io/testing/fault-disk.ts";
+import { parseAge } from "./age.ts";
 import { type RunResult, runSeed } from "./sim-run.ts";
 
 const REPORT_MS = 5000;
@@ -16,6 +17,7 @@ const { values } = parseArgs({
     seeds: { type: "string", default: "100" },
     seed: { type: "string", default: "1" },
     focus: { type: "string" },
+    age: { type: "string" },
     trace: { type: "string" },
     /** Every member keeps its whole log. */
     wholeLogs: { type: "boolean", default: false },
@@ -52,7 +54,8 @@ function add(result: RunResult): void {
   totals.watchResponses += result.watchResponses;
   totals.snapshots += result.snapshots;
   totals.compactions += result.compactions;
-  for (const [kind, count] of [...result.faults, ...result.ends]) {
+  const crossed = result.crossed.map((name) => [`crossed: ${name}`, 1] as const);
+  for (const [kind, count] of [...result.faults, ...result.ends, ...crossed]) {
     totals.faults.set(kind, (totals.faults.get(kind) ?? 0) + count);
   }
 }
@@ -92,6 +95,7 @@ function main(): void {
     const seedMs = performance.now();
     const result = runSeed({
       seed,
+      age: parseAge(values.age),
       ...focus,
       ...settings,
       ...(traceSink === undefined ? {} : { traceSink }),

@@ -5,6 +5,7 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { raftMutants } from "../../src/raft/testing/mutants.ts";
 import { repositoryDirectory } from "../support/reference.ts";
+import { ageMutants } from "./age-mutants.ts";
 import { archiveMutants } from "./archive/mutants.ts";
 import { diskMutants } from "./disk/mutants.ts";
 import { planMutants } from "./enumeration/mutants.ts";
@@ -17,6 +18,7 @@ import { sharingMutants } from "./sharing/mutants.ts";
 const mutants = [
   ...incidents,
   ...guards,
+  ...ageMutants,
   ...archiveMutants,
   ...managedMutants,
   ...lifecycleMutants,

@@ -1,11 +1,12 @@
 // Puts each incident of incidents.ts into a copy of the tree and runs the simulator there until it finds it.
 // If a mutant names a test, that test is run instead and must fail.
-//   bun test/simulation/mutants.ts [--guards | --archive | --managed | --lifecycle | --disk | --sharing | --plan]
+//   bun test/simulation/mutants.ts [--guards | --archive | --managed | --lifecycle | --disk | --sharing | --plan | --age]
 //     [--only 3] [--seeds 2000] [--seed 1]
 // Prints a table; ends with 1 when one was not found. An edit that no longer fits the code ends the run.
 
 import { parseArgs } from "node:util";
 import { ChangedSource } from "../../src/io/testing/changed-source.ts";
+import { ageMutants } from "./age-mutants.ts";
 import { archiveMutants } from "./archive/mutants.ts";
 import { diskMutants } from "./disk/mutants.ts";
 import { planMutants } from "./enumeration/mutants.ts";
@@ -37,6 +38,8 @@ const { values } = parseArgs({
     sharing: { type: "boolean", default: false },
     /** The guards of the pure decisions, which the enumeration must check. */
     plan: { type: "boolean", default: false },
+    /** Counters that are cut to 32 bits, which the runs with old clusters must find. */
+    age: { type: "boolean", default: false },
     /** One kind of run only. */
     focus: { type: "string" },
   },
@@ -138,7 +141,8 @@ function main(): void {
   }
   let survivors = 0;
   let count = 0;
-  const ofCluster = values.guards ? guards : values.plan ? planMutants : incidents;
+  const lists = { guards, plan: planMutants, age: ageMutants };
+  const ofCluster = lists[Object.keys(lists).find((name) => values[name])] ?? incidents;
   for (const incident of FOLDER === undefined ? ofCluster : BY_FOLDER[FOLDER]) {
     if (values.only !== undefined && !values.only.split(",").includes(`${incident.number}`))
       continue;

@@ -1,5 +1,6 @@
 /** A cluster without clients or faults, for stories that are told step by step. */
 import type { MemberOptions } from "../../src/server/index.ts";
+import { type AgeBits, drawAge } from "./age.ts";
 import { LeaseOracle } from "./lease-oracle.ts";
 import { MemberOracles } from "./member-oracles.ts";
 import { CLOCK_DRIFT_MAX, RandomSettings } from "./random-settings.ts";
@@ -21,7 +22,7 @@ export class QuietCluster {
   readonly recorder = new Recorder();
   readonly cluster: SimCluster;
 
-  constructor(size: number, overrides: Partial<MemberOptions> = {}, seed = 1) {
+  constructor(size: number, overrides: Partial<MemberOptions> = {}, seed = 1, bits: AgeBits = 0) {
     const world = new SimWorld(seed);
     const { recorder } = this;
     const settings = new RandomSettings(world.random("settings"), LIMITS);
@@ -33,7 +34,9 @@ export class QuietCluster {
     this.world = world;
     this.network = new SimNetwork(world);
     const { network } = this;
-    this.cluster = new SimCluster({ world, network, settings, overrides, oracles, recorder }, size);
+    const age = drawAge(world, bits);
+    const parts = { world, network, settings, overrides, oracles, recorder, age };
+    this.cluster = new SimCluster(parts, size);
   }
 
   /** Lets time go on until the condition holds; throws when it does not within `ms`, or something broke. */

@@ -22,6 +22,8 @@ export class Recorder {
   readonly entries: KvEntry[] = [];
   readonly watches: RecordedWatch[] = [];
   readonly violations: Violation[] = [];
+  /** Revision of the store before the first write. Above 1, its history is compacted. */
+  baseRevision = 1;
   compactedRevision = -1;
   acknowledgedWrites = 0;
   /** By what clients saw: the outcomes of their requests. */
@@ -57,7 +59,10 @@ export class Recorder {
 
   history(): RevisionHistory {
     const changes = [...this.#changes.values()].sort((a, b) => a.batch.revision - b.batch.revision);
-    return new RevisionHistory(changes.map(({ batch }) => changesOf(batch)));
+    return new RevisionHistory(
+      changes.map(({ batch }) => changesOf(batch)),
+      this.baseRevision,
+    );
   }
 }
 

@@ -9,6 +9,7 @@ import type { SeededRandom } from "../../src/io/testing/seeded-random.ts";
 import { LostLog } from "../../src/raft/index.ts";
 import type { MemberOptions } from "../../src/server/index.ts";
 import { WalDamage } from "../../src/wal/index.ts";
+import type { Age } from "./age.ts";
 import type { MemberOracles } from "./member-oracles.ts";
 import type { RandomSettings } from "./random-settings.ts";
 import type { Recorder } from "./recorder.ts";
@@ -28,6 +29,7 @@ export interface ClusterParts {
   readonly oracles: MemberOracles;
   readonly recorder: Recorder;
   readonly archive?: SimArchive | null;
+  readonly age?: Age | null;
 }
 
 const RESTART_MS_MAX = 3000;
@@ -66,6 +68,12 @@ export class SimCluster {
   /** A machine more, on which a member may begin. */
   addMachine(beginning: Beginning): SimMember {
     return this.#add(`m${this.members.length + 1}`, beginning);
+  }
+
+  /** The archive of a new cluster can be replayed from the first entry, but that of an old one needs a base. */
+  canLoseDisk(): boolean {
+    const { age, archive } = this.#parts;
+    return !age || archive!.store.inner.objects.keys().some((name) => name.includes("/base/"));
   }
 
   /** The only member loses its disk. It returns from the archive, which may end in an earlier term. */

@@ -185,9 +185,11 @@ export class SimFaults {
       case "rot":
         return this.#rot(member);
       case "succeed":
+        if (!this.#cluster.canLoseDisk()) return false;
         this.#cluster.replace(member);
         return true;
       case "vanish":
+        if (!this.#cluster.canLoseDisk()) return false;
         this.#cluster.loseMachine(member);
         return true;
       case "defragment":

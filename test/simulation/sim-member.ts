@@ -10,6 +10,7 @@ import type { MemberOptions } from "../../src/server/index.ts";
 import { Member } from "../../src/server/index.ts";
 import { openFiles } from "../../src/server/wiring/member-state.ts";
 import { type RemoteCluster, StartProblem } from "../../src/storage/index.ts";
+import type { Age } from "./age.ts";
 import { forbidDivergence } from "./forbid-divergence.ts";
 import type { MemberOracles } from "./member-oracles.ts";
 import { DEFAULT_FLAGS, optionsOfFlags, type RandomSettings } from "./random-settings.ts";
@@ -28,6 +29,8 @@ export interface SimMemberParts {
   /** Replaces options of all members. */
   readonly overrides?: Partial<MemberOptions>;
   readonly oracles: MemberOracles;
+  /** Null or absent if the cluster is new. */
+  readonly age?: Age | null;
   /** Null for members that archive nothing. */
   readonly archive: SimArchive | null;
   /** The program ended by itself. */
@@ -215,6 +218,7 @@ export class SimMember {
     const transport = new SimTransport(process, network, oracles);
     this.#transport = transport;
     const options = this.#options(transport);
+    this.#parts.age?.prepare(options, archive !== null);
     if (archive === null) {
       this.#open(options, transport);
       return;
@@ -265,6 +269,7 @@ export class SimMember {
     oracles.watch(this.name, member);
     oracles.space.watch(this, member);
     forbidDivergence(member);
+    this.#parts.age?.watch(member);
     const { store, stateMachine } = member.state;
     const apply = stateMachine.apply.bind(stateMachine);
     const random = world.random(`long entries of ${this.name}`);

@@ -84,7 +84,8 @@ export class Operator {
   async #begin(): Promise<void> {
     const fleet = this.#fleet;
     if (!this.#profile.isArchivedLater) {
-      if (this.#random.chance(0.3)) void this.#faults.start();
+      // The founders of an old cluster have yet to apply their own additions, unlike real old members.
+      if (this.#random.chance(0.3) && this.#stage.age === null) void this.#faults.start();
       for (const name of fleet.deployment.memberNames) fleet.start(null, name);
       await this.#supervise();
       this.#faults.stop();

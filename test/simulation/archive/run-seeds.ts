@@ -3,6 +3,7 @@ import { edenGC } from "bun:jsc";
 import { writeFileSync } from "node:fs";
 import { setImmediate } from "node:timers/promises";
 import { parseArgs } from "node:util";
+import { parseAge } from "../age.ts";
 import type { StageRun, StageRunOptions } from "./stage-run.ts";
 
 const SEEDS_PER_REPORT = 100;
@@ -18,6 +19,7 @@ export async function runSeeds(
       seeds: { type: "string", default: "100" },
       seed: { type: "string", default: "1" },
       focus: { type: "string" },
+      age: { type: "string" },
       trace: { type: "string" },
       lines: { type: "string", default: "60" },
       keepGoing: { type: "boolean", default: false },
@@ -40,7 +42,7 @@ export async function runSeeds(
   let events = 0;
   while (seeds < Number(values.seeds) && (failed === 0 || values.keepGoing)) {
     const seed = first + seeds++;
-    const run = runSeed({ seed, focus, traceSink });
+    const run = runSeed({ seed, focus, age: parseAge(values.age), traceSink });
     await setImmediate();
     // The garbage collector underestimates the buffers of members and disks, and would run too late.
     if (seeds % SEEDS_PER_FULL_COLLECTION === 0) Bun.gc(true);

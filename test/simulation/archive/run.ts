@@ -1,4 +1,5 @@
 /** One run of the archive simulation, which is a function of its seed. */
+import { drawAge } from "../age.ts";
 import { Bucket } from "./bucket.ts";
 import { Operator } from "./operator.ts";
 import { type Mode, profileOf } from "./profile.ts";
@@ -10,6 +11,7 @@ export function runArchiveSeed(options: StageRunOptions): StageRun {
     stage.world.note(`profile ${JSON.stringify(profile)}`);
     // Every write has a key of its own, so no compaction could make room.
     stage.randomize({ hasSmallQuotas: false });
+    stage.age = drawAge(stage.world, options.age);
     return new Operator(stage, new Bucket(stage, profile.latencyMs), profile);
   });
 }

@@ -2,6 +2,7 @@
 import { drainMicrotasks } from "bun:jsc";
 import { enableVerify } from "../../../src/base/assert.ts";
 import { budget } from "../../../src/base/budget.ts";
+import type { AgeBits } from "../age.ts";
 import type { Violation } from "../checkers/violations.ts";
 import { RUN_LIMITS, RunawayRun } from "../run-limits.ts";
 import { SimWorld } from "../sim-world.ts";
@@ -13,6 +14,8 @@ export interface StageRunOptions {
   readonly seed: number;
   /** Replaces the kind of run that the seed draws. */
   readonly focus?: string;
+  /** Replaces the age that the seed draws. */
+  readonly age?: AgeBits;
   /** Keeps the real sizes of log segments. */
   readonly hasRealLogs?: boolean;
   readonly traceSink?: (line: string) => void;
@@ -51,6 +54,7 @@ export function runOnStage(
     if (!(error instanceof RunawayRun)) throw error;
     stage.report("runaway", error.message);
   }
+  for (const name of stage.age?.crossed() ?? []) stage.count(`crossed: ${name}`);
   return {
     violations,
     counts: stage.counts,

@@ -3,7 +3,7 @@
 import { compactionModel, compactions, leaseModel, perLease } from "./apart.ts";
 import { checkDurableAcks } from "./durable-acks.ts";
 import type { HistoryEntry, Model } from "./history.ts";
-import { type KvEntry, kvModel } from "./kv-model.ts";
+import { type KvEntry, KvState, kvModel } from "./kv-model.ts";
 import { checkLinearizable, type SearchBounds } from "./linearizable.ts";
 import { keyModel, perKey } from "./per-key.ts";
 import { resolveUnknown } from "./resolve-unknown.ts";
@@ -12,7 +12,8 @@ import type { RevisionHistory } from "./revision-history.ts";
 import type { Violation } from "./violations.ts";
 
 /**
- * `history`: the durable log at the end of the run, from an empty store on. The linear checks need it;
+ * `history`: the durable log at the end of the run, from a store without keys on. If that store is not new, its
+ * history is compacted. The linear checks need the log;
  * with violations there the searches are left out, which could only say the same with less detail.
  */
 export function checkStore(
@@ -28,11 +29,19 @@ export function checkStore(
   if (linear.length > 0) return linear;
   const settled = resolveUnknown(entries, history);
   const linearizable = settled.filter(({ input }) => input.kind !== "range" || !input.serializable);
+  const { baseRevision } = history;
+  const compacted = baseRevision > 1 ? baseRevision : -1;
+  const initial = new KvState(baseRevision, -1, new Map(), new Set());
   return [
     ...search("keys", perKey(settled), keyModel, bounds),
     ...search("leases", perLease(entries), leaseModel, bounds),
-    ...search("compactions", compactions(entries), compactionModel, bounds),
-    ...search("store", linearizable, kvModel({ history, keysOnly: true }), bounds),
+    ...search(
+      "compactions",
+      compactions(entries),
+      { ...compactionModel, initial: compacted },
+      bounds,
+    ),
+    ...search("store", linearizable, kvModel({ initial, history, keysOnly: true }), bounds),
   ];
 }
 

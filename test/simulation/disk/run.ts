@@ -1,4 +1,5 @@
 /** One run of the disk simulation, which is a function of its seed. */
+import { drawAge } from "../age.ts";
 import { runOnStage, type StageRun, type StageRunOptions } from "../archive/stage-run.ts";
 import { FAULT_KINDS } from "./bad-disk.ts";
 import { type DiskProfile, Operator, type Script } from "./operator.ts";
@@ -31,7 +32,10 @@ export function runDiskSeed(options: StageRunOptions, scenario?: Scenario): Stag
       },
     };
     stage.world.note(`profile ${JSON.stringify(profile)}`);
-    if (scenario === undefined) stage.randomize();
+    if (scenario === undefined) {
+      stage.randomize();
+      stage.age = drawAge(stage.world, options.age);
+    }
     return new Operator(stage, profile, scenario?.script);
   });
 }

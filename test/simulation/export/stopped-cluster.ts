@@ -4,6 +4,7 @@ import { memberPaths } from "../../../src/base/member-paths.ts";
 import { FaultDisk } from "../../../src/io/testing/fault-disk.ts";
 import { UnappliedLog } from "../../../src/migrate/index.ts";
 import { exportMember } from "../../../src/storage/offline/export/export-member.ts";
+import { ageOfCase, drawAge } from "../age.ts";
 import { copyDirectory, withSmallFiles } from "../archive/disks.ts";
 import { expectNoViolation, runOnStage } from "../archive/stage-run.ts";
 import { restoreLive } from "../lifecycle/live-restore.ts";
@@ -22,6 +23,7 @@ export function stopAndExport(seed, peerUrls, targets) {
   const result = { stop, neededRemedy: false, disks: null };
   const script = async (stage) => {
     const random = stage.world.random("export");
+    stage.age = drawAge(stage.world, ageOfCase(seed));
     const cluster = new Cluster(stage, {});
     await cluster.start();
     // The simulated network ignores these URLs, but etcd will use them.

@@ -1,4 +1,5 @@
 /** One run of the combined simulation, which is a function of its seed. */
+import { drawAge } from "../age.ts";
 import { runOnStage, type StageRun, type StageRunOptions } from "../archive/stage-run.ts";
 import { Operator, type Round } from "./operator.ts";
 
@@ -21,7 +22,10 @@ export function runLifecycleSeed(options: StageRunOptions, script?: readonly Rou
       embedding: script === undefined && random.chance(0.2) ? "started" : undefined,
     };
     stage.world.note(`profile ${JSON.stringify(profile)}`);
-    if (script === undefined) stage.randomize();
+    if (script === undefined) {
+      stage.randomize();
+      stage.age = drawAge(stage.world, options.age);
+    }
     return new Operator(stage, profile, script);
   });
 }

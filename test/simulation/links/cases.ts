@@ -1,5 +1,6 @@
 /** Combines the patterns with loads and networks, and runs one such case. */
 import { SeededRandom } from "../../../src/io/testing/seeded-random.ts";
+import { ageOfCase } from "../age.ts";
 import { type ClusterSettings, LinkedCluster } from "./linked-cluster.ts";
 import { FAMILIES, type Pattern, upTo } from "./patterns.ts";
 
@@ -43,7 +44,10 @@ export function casesOf(family: keyof typeof FAMILIES, seed: number): Case[] {
       seed: random.below(2 ** 31),
     })),
   );
-  for (const each of cases) each.hasManyTerms = each.seed % 2 === 1;
+  for (const each of cases) {
+    each.hasManyTerms = each.seed % 2 === 1;
+    each.age = ageOfCase(each.seed >> 1);
+  }
   return cases.sort((a, b) => a.seed - b.seed);
 }
 

@@ -4,6 +4,7 @@ import { silentLogger } from "../../../src/io/index.ts";
 import { PEER_LIMITS, SocketPeerTransport } from "../../../src/peer/index.ts";
 import { Member } from "../../../src/server/index.ts";
 import { openFiles } from "../../../src/server/wiring/member-state.ts";
+import { type Age, type AgeBits, drawAge } from "../age.ts";
 import { ClientCall } from "../client-call.ts";
 import { keepAlive } from "../lease-oracle.ts";
 import { DEFAULT_FLAGS, optionsOfFlags } from "../random-settings.ts";
@@ -26,6 +27,7 @@ export interface ClusterSettings extends NetworkSettings {
   readonly oldMembers?: readonly number[];
   /** Whether the cluster has had so many elections that a member's summary of its history needs a large packet. */
   readonly hasManyTerms?: boolean;
+  readonly age?: AgeBits;
 }
 
 /** Times are in seconds since the cluster was ready, with member 0 as its leader. */
@@ -33,6 +35,7 @@ export class LinkedCluster {
   readonly world: SimWorld;
   readonly network: ByteNetwork;
   readonly hosts;
+  readonly age: Age | null;
   readonly writes: { member: number; bytes: number; start: number; end: number; ok: boolean }[] =
     [];
   readonly elections: { at: number; leader: number }[] = [];
@@ -46,10 +49,12 @@ export class LinkedCluster {
     this.world.afterEvent = () => {
       while (this.#microtasks.length > 0) this.#microtasks.shift()();
     };
+    this.age = drawAge(this.world, settings.age ?? 0);
     this.network = new ByteNetwork(this.world, settings);
     this.hosts = this.network.hosts = upTo(size).map((index) => this.#start(index, size));
     for (const index of settings.oldMembers ?? []) useOldRule(this.hosts[index].member);
-    while (settings.hasManyTerms && this.hosts[0].member.node.term() < 20) {
+    const manyTerms = (this.age?.start.term ?? 0) + 20;
+    while (settings.hasManyTerms && this.hosts[0].member.node.term() < manyTerms) {
       const next = this.hosts[(this.leader() + 1) % size].member;
       this.hosts[this.leader()]?.member.node.raft.transferLeadership(next.memberId);
       this.run(0.5);
@@ -184,7 +189,9 @@ export class LinkedCluster {
       clusterToken: "token",
       clientUrls: [`http://m${index}.test:2379`],
     };
+    this.age?.prepare(options);
     const member = new Member(options, openFiles(options));
+    this.age?.watch(member);
     transport.identify(member.memberId, 1n);
     process.input(37 * index, () => member.start(() => {}, fail));
     return { process, disk, transport, member };

@@ -70,7 +70,8 @@ export class Operator {
       for (const machine of this.#site.machines)
         machine.flags = { "shutdown-grace-period": 30_000 };
     }
-    if (this.#onlyAction === undefined) await this.#found();
+    // An old cluster was founded long ago, and becomes self-managed without faults.
+    if (this.#onlyAction === undefined && this.#stage.age === null) await this.#found();
     else this.#deploy();
     await this.#settle();
     if (this.#onlyAction !== undefined) {

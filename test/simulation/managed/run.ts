@@ -1,4 +1,5 @@
 /** One run of the simulation of self-managed clusters, which is a function of its seed. */
+import { drawAge } from "../age.ts";
 import { runOnStage, type StageRun, type StageRunOptions } from "../archive/stage-run.ts";
 import { Operator } from "./operator.ts";
 import type { Profile } from "./site.ts";
@@ -16,7 +17,10 @@ export function runManagedSeed(options: StageRunOptions, action?: string): Stage
       hasArchive: (options.focus ?? kind) === "archive",
     };
     stage.world.note(`profile ${JSON.stringify(profile)}`);
-    if (action === undefined) stage.randomize();
+    if (action === undefined) {
+      stage.randomize();
+      stage.age = drawAge(stage.world, options.age);
+    }
     return new Operator(stage, profile, action);
   });
 }

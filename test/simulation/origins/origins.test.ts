@@ -2,6 +2,7 @@
 
 import { isTried, testSeed } from "../../../src/io/testing/test-seed.ts";
 import { long } from "../../support/marks.ts";
+import { ageOfCase, drawAge } from "../age.ts";
 import { expectNoViolation, runOnStage } from "../archive/stage-run.ts";
 import { Cluster } from "./cluster.ts";
 import { ORIGINS, restoreSnapshot } from "./origins.ts";
@@ -24,6 +25,7 @@ for (const [row, [origin, setup, createData]] of ORIGINS.entries()) {
     test(`all members have the same keys after ${origin} and ${sequel}`, () => {
       const run = runOnStage({ seed: testSeed }, (stage) => ({
         async run() {
+          stage.age = drawAge(stage.world, ageOfCase(row + column));
           const cluster = new Cluster(stage, setup);
           await cluster.start();
           await cluster.write();
