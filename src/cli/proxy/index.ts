@@ -139,7 +139,7 @@ const grpcProxyFlags: FlagSpec[] = [
   stringFlag("namespace", "prefix to add to all keys in client requests"),
   stringFlag(
     "advertise-client-url",
-    "address of this proxy in the member list that clients receive",
+    "address of this proxy in the member list that clients receive; unless set, it follows --listen-addr",
     "127.0.0.1:23790",
   ),
   stringFlag(

@@ -17,7 +17,7 @@ test("a proxy that has left between two watches is no longer listed", async () =
   };
   const clock = { setTimer: (_delayMs, fire) => watchEnded.resolve(fire) };
   const texts = { "advertise-client-url": "a:1", "resolver-prefix": "proxies", namespace: "" };
-  const flags = { text: (name) => texts[name], number: () => 60 };
+  const flags = { changed: () => true, text: (name) => texts[name] ?? "", number: () => 60 };
   const registration = new Registration({ clock }, flags, client);
   const listed = () => registration.members().members.flatMap(({ clientURLs }) => clientURLs);
   registration.start();
@@ -28,4 +28,20 @@ test("a proxy that has left between two watches is no longer listed", async () =
   watchAgain();
   await watchEnded.promise;
   expect(listed()).toEqual(addresses);
+});
+
+test.each([
+  [{ "listen-addr": "10.0.0.1:2200" }, "10.0.0.1:2200"],
+  [{ "listen-addr": "0.0.0.0:2200" }, "127.0.0.1:2200"],
+  [{ "listen-addr": ":2200" }, "127.0.0.1:2200"],
+  [{ "listen-addr": ":2200", "advertise-client-url": "proxy:1" }, "proxy:1"],
+])("a proxy with %j advertises %s", (texts, address) => {
+  const flags = {
+    changed: (name) => name in texts,
+    text: (name) => texts[name] ?? "",
+    number: () => 0,
+  };
+  expect(new Registration({}, flags, {}).members().members).toMatchObject([
+    { clientURLs: [address] },
+  ]);
 });
