@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test";
-import { GrpcCode } from "../../api/index.ts";
+import { errInvalidAuthToken, GrpcCode } from "../../api/index.ts";
 import { utf8 } from "../../base/bytes.ts";
 import { useFakeCluster } from "../../client/testing/fake-cluster.ts";
 import { runControl } from "./run-control.ts";
@@ -34,15 +34,25 @@ test.each([
 });
 
 test("elect --listen prints each leader once, even one that campaigned before the last proclamation", async () => {
-  const endpoint = await member((_name, _request, call) => {
-    for (const [value, mod_revision] of [
-      ["first", 9],
-      ["first", 9],
-      ["second", 5],
-    ])
-      call.send({ kv: { key, value: utf8(value), mod_revision } });
-    call.finish(GrpcCode.PermissionDenied, "denied");
+  const leaders = [
+    ["first", 9],
+    ["first", 9],
+    ["second", 5],
+  ];
+  let logIns = 0;
+  const endpoint = await member((name, { create_request }, call) => {
+    const header = { revision: 9 };
+    if (name === "Authenticate") return call.answer({ token: String(++logIns) });
+    if (create_request) return call.send({ header, events: [{ type: 1, kv: { key } }] });
+    if (name !== "Range") return;
+    // The token expires whenever the leader changes.
+    if (logIns + leaders.length < 4)
+      return call.finish(GrpcCode.Unauthenticated, errInvalidAuthToken.message);
+    if (leaders.length === 0) return call.finish(GrpcCode.PermissionDenied, "denied");
+    const [value, mod_revision] = leaders.shift();
+    call.answer({ header, kvs: [{ key, value: utf8(value), mod_revision }] });
   });
-  const { stdout } = await elect("--listen", "e", "--endpoints", endpoint);
-  expect(stdout).toBe("e/a\nfirst\ne/a\nsecond\n");
+  const { stdout, stderr } = await elect("--listen", "e", "--endpoints", endpoint, "--user=u:p");
+  expect([stdout, logIns]).toEqual(["e/a\nfirst\ne/a\nsecond\n", 4]);
+  expect(stderr).toEndWith("denied\n");
 });

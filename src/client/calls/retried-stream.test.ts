@@ -1,12 +1,7 @@
 // Every kind of call passes over a learner, and logs in again.
 import { afterEach, expect, test } from "bun:test";
 import { until } from "../../../test/support/until.ts";
-import {
-  errAuthFailed,
-  errInvalidAuthToken,
-  errNotSupportedForLearner,
-  GrpcCode,
-} from "../../api/index.ts";
+import { errAuthFailed, errInvalidAuthToken, errNotSupportedForLearner } from "../../api/index.ts";
 import { utf8 } from "../../base/bytes.ts";
 import { BunClock } from "../../io/bun/index.ts";
 import { Client } from "../index.ts";
@@ -57,7 +52,6 @@ function withTokens(state) {
       return call.answer({ token: state.rejectsAll ? "other" : state.token });
     }
     if (call.headers.token === state.token) return voter(name, request, call);
-    if (name === "Observe") return call.finish(GrpcCode.Unknown, "election: observe closed early");
     if (name !== "Watch") return reject(call, errInvalidAuthToken);
     const cancel_reason = `rpc error: code = Unauthenticated desc = ${errInvalidAuthToken.message}`;
     if (request.create_request)
@@ -71,7 +65,7 @@ async function first(responses) {
 
 const CALLS = [
   ["a put", async (client) => (await client.kv.put({ key })).header.revision],
-  ["an observer", (client) => first(client.election.observe({ name: key }))],
+  ["a snapshot", (client) => first(client.maintenance.snapshot({}))],
   ["a renewal", (client) => first(client.lease.leaseKeepAlive([{ ID: 1n }]))],
   ["a watch", (client) => first(client.watch.iterate({ key }))],
 ];

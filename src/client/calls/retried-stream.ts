@@ -17,8 +17,6 @@ import { isRetriable, newBackoff, withoutCode } from "./retry.ts";
 
 const LOG_INS_MAX = 10;
 const DELAY_MS_MAX = 500;
-/** All that an observer of an election is told, whatever the cause. An expired token is the likely one. */
-const CLOSED_EARLY = "election: observe closed early";
 
 type RetryingCaller = ClusterCaller<ClientMethod, Uint8Array, Uint8Array>;
 
@@ -130,14 +128,13 @@ export class RetriedStream implements OpenStream {
     if (this.#requests === null || this.#isClosed || this.#leftMs() <= DELAY_MS_MAX) return false;
     if (error.message === errNotSupportedForLearner.message) return this.#caller.endpointCount > 1;
     const isRenewable = this.#caller.canLogIn && this.#options.token === undefined;
-    const logInsMax = isTokenError(error) ? LOG_INS_MAX : Number(error.message === CLOSED_EARLY);
-    return isRenewable && this.#logIns++ < logInsMax;
+    return isRenewable && isTokenError(error) && this.#logIns++ < LOG_INS_MAX;
   }
 
   async #reopen(error: EtcdError, token: string | null): Promise<void> {
     const { signal, timeoutMs } = this.#options;
     await pause(this.#caller.clock, this.#backoff.nextMs(DELAY_MS_MAX), signal);
-    if (error.message !== errNotSupportedForLearner.message) {
+    if (isTokenError(error)) {
       await this.#caller.renewToken(token).catch((failure: EtcdError) => {
         // The owner of a stream waits for an unavailable cluster, but not after a timeout.
         throw isRetriable(failure) ? new EtcdError(GrpcCode.Unavailable, failure.message) : failure;

@@ -4,17 +4,12 @@
  */
 import {
   EtcdError,
-  EventEventType,
   errContextCanceled,
-  GrpcCode,
-  type KeyValue,
   type LeaderResponseInit,
   RelayedError,
   type StreamCall,
-  WatchCreateRequestFilterType,
 } from "../../api/index.ts";
-import { rangeOfPrefix } from "../../base/bytes.ts";
-import { CompactedHistoryError, type EtcdClient, firstOf, watchOnce } from "../../client/index.ts";
+import { CompactedHistoryError, observeLeader } from "../../client/index.ts";
 import { type RecipeParts, serveRecipe } from "./serve-recipe.ts";
 
 /** etcd gives no reason either. */
@@ -38,7 +33,7 @@ export function observeLeaders(
     };
     for (;;) {
       try {
-        await observeOne(client, prefix, signal, send);
+        await observeLeader(client, prefix, signal, send);
       } catch (error) {
         if (!(error instanceof EtcdError)) throw error;
         if (signal.aborted) throw errContextCanceled;
@@ -47,43 +42,4 @@ export function observeLeaders(
       }
     }
   });
-}
-
-/** Sends a leader's key and all its new values. Returns once the key is deleted. */
-async function observeOne(
-  client: EtcdClient,
-  prefix: Uint8Array,
-  signal: AbortSignal,
-  send: (response: LeaderResponseInit) => Promise<void>,
-): Promise<void> {
-  const { header, kvs } = await client.kv.range(firstOf(prefix), { signal });
-  let revision = header!.revision;
-  let leader = kvs[0];
-  if (leader === undefined) {
-    leader = await firstPut(client, prefix, revision + 1, signal);
-    revision = leader.mod_revision;
-  }
-  const { key } = leader;
-  await send({ header: { ...header, revision }, kv: leader });
-  const changes = watchOnce(client, { key, start_revision: revision + 1 }, { signal });
-  for await (const response of changes) {
-    for (const { type, kv } of response.events) {
-      if (type === EventEventType.DELETE) return;
-      await send({ header: response.header, kv });
-    }
-  }
-}
-
-async function firstPut(
-  client: EtcdClient,
-  prefix: Uint8Array,
-  start_revision: number,
-  signal: AbortSignal,
-): Promise<KeyValue> {
-  const filters = [WatchCreateRequestFilterType.NODELETE];
-  const create = { ...rangeOfPrefix(prefix), start_revision, filters };
-  for await (const { events } of watchOnce(client, create, { signal })) {
-    if (events.length > 0) return events[0]!.kv!;
-  }
-  throw new EtcdError(GrpcCode.Unknown, CLOSED_EARLY);
 }
