@@ -1,5 +1,6 @@
 /** Clients that ask for much and read nothing, against a process-wide budget, over real sockets. */
 import { afterEach, expect, test as quickTest } from "bun:test";
+import { once } from "node:events";
 import * as http2 from "node:http2";
 import * as net from "node:net";
 import {
@@ -134,40 +135,87 @@ test("unread answers over HTTP/1.1 count as well", async () => {
   await until(() => budget.bytes === 0);
 });
 
-quickTest(
-  "pipelined requests reserve room for their responses, or lose their connection",
-  async () => {
-    const budget = new ByteBudget(4 * MEBI);
-    const held = Promise.withResolvers();
-    let servedCount = 0;
-    const handler = async () => {
-      servedCount++;
-      await held.promise;
-      return sizedResponse("x".repeat(30_000), 200, {});
-    };
-    const pool = new OutputPool(budget);
-    const fixture = await startFixture({}, { clock: new ReviewClock(), pool, fetch: handler });
-    cleanups.push(() => fixture.listener.stop(0));
-    const pipeline = (count) => {
-      const socket = net.connect(fixture.port, "127.0.0.1").on("error", () => {});
-      cleanups.push(() => socket.destroy());
-      socket.write("GET /a HTTP/1.1\r\nhost: x\r\n\r\n".repeat(count));
-      return socket;
-    };
-    const greedy = pipeline(1000).resume();
-    await until(() => (greedy.destroyed && budget.bytes === 0) || servedCount === 1000);
-    expect(servedCount * 30_000).toBeLessThan(4 * MEBI);
-    expect(fixture.listener.ended.counts.with("unread_answers").value).toBe(1);
-
-    servedCount = 0;
-    let received = "";
-    pipeline(50).on("data", (data) => (received += data));
-    await until(() => servedCount === 50);
-    expect(budget.bytes).toBeGreaterThan(49 * 30_000);
+/** Starts a listener that echoes the path and the body of each request, once `held` is resolved. */
+async function startPipelined(budgetBytes: number, unheldPath = "") {
+  const budget = new ByteBudget(budgetBytes);
+  const held = Promise.withResolvers();
+  const served = [];
+  const handler = async (request) => {
+    const { pathname } = new URL(request.url);
+    served.push(pathname);
+    if (pathname !== unheldPath) await held.promise;
+    return sizedResponse(`<${pathname} ${(await request.text()).length}>`, 200, {});
+  };
+  const pool = new OutputPool(budget);
+  const { listener, port } = await startFixture(
+    {},
+    { clock: new ReviewClock(), pool, fetch: handler },
+  );
+  cleanups.push(() => listener.stop(0));
+  const socket = net.connect(port, "127.0.0.1").on("error", () => {});
+  cleanups.push(() => socket.destroy());
+  let received = "";
+  socket.on("data", (data) => (received += data));
+  const expected = [];
+  const send = (count, body = "") => {
+    let text = "";
+    for (let i = 0; i < count; i++) {
+      text += `PUT /${expected.length} HTTP/1.1\r\nhost: x\r\ncontent-length: ${body.length}\r\n\r\n${body}`;
+      expected.push(`</${expected.length} ${body.length}>`);
+    }
+    socket.write(text);
+  };
+  const expectAllResponses = async (otherBytes = 0) => {
     held.resolve();
-    await until(() => received.match(/HTTP\/1.1 200/g)?.length === 50 && budget.bytes === 0);
-  },
-);
+    await until(() => socket.destroyed || received.endsWith(expected.at(-1)));
+    expect(received.match(/<.*?>/g)).toEqual(expected);
+    expect(served).toEqual(expected.map((_, i) => `/${i}`));
+    await until(() => budget.bytes === otherBytes);
+  };
+  return { budget, listener, port, socket, served, send, expectAllResponses };
+}
+
+quickTest("a long pipeline runs in batches, and is not read meanwhile", async () => {
+  const { budget, port, socket, served, send, expectAllResponses } = await startPipelined(
+    8 * MEBI,
+    "/0",
+  );
+  send(300);
+  await Promise.race([once(socket, "data"), once(socket, "close")]);
+  send(3, "x".repeat(300_000));
+  // Another connection takes several turns, in which the first one would be read.
+  await once(net.connect(port, "127.0.0.1").end("bad\r\n\r\n").resume(), "close");
+  expect(served.length).toBe(65);
+  expect(budget.bytes).toBe(63 * 32 * 1024 + 235 * 2048);
+  await expectAllResponses();
+});
+
+quickTest("a client that leaves its pipeline frees the room", async () => {
+  const { budget, socket, served, send } = await startPipelined(8 * MEBI);
+  send(100);
+  await until(() => served.length === 65);
+  socket.destroy();
+  await until(() => budget.bytes === 0);
+  expect(served.length).toBe(65);
+});
+
+quickTest("a short pipeline is served while others have filled the budget", async () => {
+  const { budget, served, socket, send, expectAllResponses } = await startPipelined(MEBI);
+  budget.open().add(MEBI);
+  send(10);
+  await until(() => socket.destroyed || budget.bytes >= MEBI + 9 * 2048);
+  expect(served.length).toBe(1);
+  await expectAllResponses(MEBI);
+});
+
+quickTest("a pipeline without room to wait is closed, and its rest never runs", async () => {
+  const { budget, listener, socket, served, send } = await startPipelined(MEBI);
+  budget.open().add(MEBI);
+  send(100);
+  await until(() => socket.destroyed && budget.bytes === MEBI);
+  expect(served.length).toBe(1);
+  expect(listener.ended.counts.with("unread_answers").value).toBe(1);
+});
 
 test("unfinished requests stay within a budget, short ones go on, and who leaves them is closed in time", async () => {
   const clock = new ReviewClock();

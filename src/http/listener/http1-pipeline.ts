@@ -1,0 +1,73 @@
+/**
+ * Starts the pipelined requests of one HTTP/1.1 connection. node:http reports all requests of a read at once, and
+ * buffers their responses. So only a batch runs ahead of its turn, and the connection is not read while others wait.
+ * The next batch starts when the last one has been answered, because its writes could otherwise overtake earlier ones.
+ */
+import type { ServerResponse } from "node:http";
+import type { Socket } from "node:net";
+import { SMALL_ANSWER_BYTES } from "../fetch/fetch-handler.ts";
+import type { ByteAccount } from "../http2/index.ts";
+
+const AHEAD_MAX = 64;
+/** Approximate memory of a request that has not started. */
+const WAITING_BYTES = 2048;
+
+export class Http1Pipeline {
+  readonly #socket: Socket;
+  readonly #answers: ByteAccount;
+  /** Functions that serve the waiting requests, in their order. */
+  readonly #waiting = new Map<ServerResponse, () => void>();
+  #aheadCount = 0;
+
+  constructor(socket: Socket, answers: ByteAccount) {
+    this.#socket = socket;
+    this.#answers = answers;
+    // node:http resumes the socket after every request.
+    socket.on("resume", () => this.#waiting.size > 0 && socket.pause());
+  }
+
+  /** If there is no room even to wait, this closes the connection, since an error would have to wait as well. */
+  add(response: ServerResponse, serve: () => void): void {
+    if (this.#socket.destroyed) return;
+    if (!this.#answers.allows(WAITING_BYTES)) {
+      this.#answers.onClose!();
+      return;
+    }
+    this.#answers.add(WAITING_BYTES);
+    this.#waiting.set(response, serve);
+    const onTurn = (): void => {
+      response.off("socket", onTurn).off("close", onTurn);
+      if (this.#waiting.has(response)) {
+        this.#start(response);
+        this.#startAhead();
+      } else {
+        this.#aheadCount--;
+        this.#answers.giveBack(SMALL_ANSWER_BYTES);
+      }
+    };
+    response.on("socket", onTurn).on("close", onTurn);
+    if (this.#waiting.size === 1) this.#startAhead();
+  }
+
+  /** Starts waiting requests and reserves room for small responses. A larger response is checked when it exists. */
+  #startAhead(): void {
+    for (const response of this.#waiting.keys()) {
+      if (this.#aheadCount === AHEAD_MAX || this.#answers.isPressed) {
+        this.#socket.pause();
+        return;
+      }
+      this.#start(response);
+      this.#aheadCount++;
+      this.#answers.add(SMALL_ANSWER_BYTES);
+    }
+  }
+
+  #start(response: ServerResponse): void {
+    const serve = this.#waiting.get(response)!;
+    this.#waiting.delete(response);
+    this.#answers.giveBack(WAITING_BYTES);
+    if (this.#socket.destroyed) return;
+    if (this.#waiting.size === 0) this.#socket.resume();
+    serve();
+  }
+}
