@@ -2,6 +2,7 @@
 import { expect, test } from "bun:test";
 import { budget } from "../../base/budget.ts";
 import { utf8 } from "../../base/bytes.ts";
+import { MemberWorld } from "../../server/testing/member-world.ts";
 import { jsonTexts } from "./json-texts.ts";
 import { SmallestKeys } from "./smallest-keys.ts";
 import { setup } from "./testing/rest-setup.ts";
@@ -86,6 +87,18 @@ test("a list is served in small parts while others fill the budget for unread re
   const whole = await text("GET /kv/k/?list=json");
   answers.open().add(answers.bytesMax);
   expect(await text("GET /kv/k/?list=json")).toBe(whole);
+});
+
+test("the parts of a list stay below a small --max-response-bytes", async () => {
+  const { world, text } = setup(new MemberWorld({ responseBytesMax: 65_536 }).start());
+  for (let i = 0; i < 70; i++) world.put(`k/${i}`, "v".repeat(1000));
+  expect(await text("GET /kv/k/?list=json")).toContain('"count":70');
+});
+
+test("a get of a large value has its expiry", async () => {
+  const { text } = setup(undefined, BODY_BYTES_MAX);
+  await text("PUT /kv/a?ttl=1h", {}, "v".repeat(50_000));
+  expect(await text("GET /kv/a", { accept: "application/json" })).toContain('"ttlMs":3600000');
 });
 
 test("a response without room is rejected, and a write is not said to have failed", async () => {
