@@ -1,7 +1,8 @@
 import { expect, test } from "bun:test";
-import { frame, POST, TestPeer } from "../../../test/support/http2-peer.ts";
+import { frame, POST, TestPeer, told, uint32 } from "../../../test/support/http2-peer.ts";
 import { until } from "../../../test/support/until.ts";
 import { silentLogger } from "../../io/index.ts";
+import { sizedResponse } from "../fetch/sized-response.ts";
 import { ByteBudget } from "../http2/index.ts";
 import { FetchStream } from "./fetch-stream.ts";
 
@@ -31,4 +32,30 @@ test("a body in frames of one byte comes as one piece for each read", async () =
   peer.send(...crumbs("b".repeat(1000), true));
   await until(() => isOver);
   expect(pieces).toEqual(["a".repeat(1000), "b".repeat(1000)]);
+});
+
+test("a HEAD gets no body, and a stream that was reset adds nothing to the peer's table", async () => {
+  const peer = new TestPeer();
+  const info = { peerAddress: "", isTls: false, requests: new ByteBudget().open() };
+  const handler = () => sizedResponse("small", 200, { vary: "Accept" });
+  const served = [];
+  peer.onNewRequest = ({ stream, head }) => {
+    stream.consumer = new FetchStream(stream, silentLogger);
+    served.push(stream.consumer.serve(head, handler, info));
+  };
+  peer.take();
+  peer.open(1, POST.with(1, "GET"), true);
+  peer.send(frame(3, 0, 1, uint32(8)));
+  peer.open(3, POST.with(1, "HEAD"), true);
+  await Promise.all(served);
+  const frames = peer.take();
+  expect(told(frames)).toEqual(["HEADERS 3 end"]);
+  expect(peer.headers(frames[0])).toEqual([
+    ":status",
+    "200",
+    "content-length",
+    "5",
+    "vary",
+    "Accept",
+  ]);
 });

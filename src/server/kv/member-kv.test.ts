@@ -92,7 +92,8 @@ test("a get of a large value sends the stored record, which a later write does n
     true,
   );
   putKey(store, "a", "2".repeat(100_000));
-  const { kvs, count, more } = decodeRangeResponse(Buffer.concat(answer.pieces));
+  const { header, kvs, count, more } = decodeRangeResponse(Buffer.concat(answer.pieces));
+  expect(header.revision).toBe(store.revision() - 1);
   expect([utf8Text(kvs[0].value), count, more]).toEqual(["1".repeat(100_000), 1, false]);
   expect(decodeKeyValue(answer.plain().kvs[0]).value).toHaveLength(100_000);
 });
