@@ -141,7 +141,8 @@ long
   .test("disk: each job writes and syncs on a thread of its own", async () => {
     const trace = ["strace", "-f", "-qq", "-e", "trace=pwrite64,fdatasync"];
     const job = ["--rw=write", "--fdatasync=1", "--size=8k", "--numjobs=5", directory];
-    const { stderr } = await Bun.$`${trace} ${cairnCommand("bench")} disk ${job}`.quiet();
+    // The exit status judges the speed of the disk.
+    const { stderr } = await Bun.$`${trace} ${cairnCommand("bench")} disk ${job}`.nothrow().quiet();
     const calls = `${stderr}`.matchAll(/\[pid +(\d+)\] (pwrite64|fdatasync)\(/g);
     const sequences = Map.groupBy(calls, (call) => call[1])
       .values()
