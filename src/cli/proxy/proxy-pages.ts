@@ -2,6 +2,7 @@
  * HTTP pages of the proxy: health of the cluster, metrics of the cluster, and metrics of the proxy
  * itself.
  */
+import { errPermissionDenied } from "../../api/index.ts";
 import { utf8 } from "../../base/bytes.ts";
 import { MetricsRegistry } from "../../base/metrics.ts";
 import type { Client } from "../../client/index.ts";
@@ -23,12 +24,16 @@ export function proxyPages({ client, counters, endpoints }: ProxyPageParts): Fet
     new Response(body, { status, headers: { "Content-Type": "text/plain; charset=utf-8" } });
   const health = async (): Promise<Response> => {
     try {
-      await client.kv.range({ key: utf8("a"), keys_only: true }, { timeoutMs: READ_MS_MAX });
-      return text('{"health":"true","reason":""}');
+      // Members know this key as that of a probe. As in etcd, a denial also shows that they serve.
+      await client.kv.range({ key: utf8("health"), keys_only: true }, { timeoutMs: READ_MS_MAX });
     } catch (error) {
-      const reason = `RANGE ERROR:${(error as Error).message}`;
-      return text(`${JSON.stringify({ health: "false", reason })}\n`, 503);
+      const { message } = error as Error;
+      if (message !== errPermissionDenied.message) {
+        const reason = `RANGE ERROR:${message}`;
+        return text(`${JSON.stringify({ health: "false", reason })}\n`, 503);
+      }
     }
+    return text('{"health":"true","reason":""}');
   };
   return (request) => {
     const { pathname } = new URL(request.url);
