@@ -2,11 +2,20 @@
 
 import { expect, test } from "bun:test";
 import { X509Certificate } from "node:crypto";
-import { chmodSync, mkdirSync, readFileSync, renameSync, rmSync, symlinkSync } from "node:fs";
+import {
+  chmodSync,
+  chownSync,
+  mkdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  symlinkSync,
+} from "node:fs";
 import * as http2 from "node:http2";
 import { makeAuthority } from "../../test/support/certificates.ts";
 import { envelope, rangeMessage, rawCall } from "../../test/support/grpc-fixture.ts";
 import { WAIT_MS } from "../../test/support/limits.ts";
+import { needs } from "../../test/support/marks.ts";
 import { until } from "../../test/support/until.ts";
 import { EndedConnections } from "../http/index.ts";
 import { BunClock } from "../io/bun/index.ts";
@@ -314,6 +323,16 @@ test("a file is read again when its mode changes", async () => {
   chmodSync(files.keyFile, 0o400);
   reload.check();
   expect(messages()).toEqual(["reloaded TLS certificates"]);
+});
+
+needs("root").test("a file is read again when its owner or its group changes", async () => {
+  const files = servers.write("owner", await servers.authority.issue("server"));
+  const { reload, messages } = recordedReload(files);
+  for (const group of [0, 1]) {
+    chownSync(files.keyFile, 1, group);
+    reload.check();
+  }
+  expect(messages()).toEqual(Array(2).fill("reloaded TLS certificates"));
 });
 
 test.each([
