@@ -874,4 +874,10 @@ long
     );
     await scene.heal();
     expect(await doctor()).toStartWith("All is well");
+    const asRoot = (command) =>
+      scene.operator.do(`${command}; cairn ctl doctor --data-dir='${dataDirectory}'`);
+    expect(await asRoot(`chown -R 65534 '${dataDirectory}'`)).toStartWith("All is well");
+    expect(await asRoot(`chown 0 '${dataDirectory}/member/snap/db'`)).toMatch(
+      /^NOTE .*db belongs to user 0/,
+    );
   });
