@@ -1,12 +1,14 @@
 // What pruning must keep although it looks old.
 
 import { expect, test } from "bun:test";
-import { long } from "../../../test/support/marks.ts";
 import { EMPTY_BYTES } from "../../base/bytes.ts";
+import { RetryingStore } from "../../io/index.ts";
 import { FaultStore } from "../../io/testing/fault-store.ts";
+import { PagedStore } from "../../io/testing/paged-store.ts";
 import { SimClock } from "../../io/testing/sim-clock.ts";
 import { markCurrent, readCurrent } from "../catalog/current-timeline.ts";
 import { readCatalog } from "../catalog/read-catalog.ts";
+import { ArchiveFiles } from "../format/archive-files.ts";
 import { IMAGES, imagePartName, imagePrefix, partName, timelineObject } from "../format/names.ts";
 import { ArchivedLog } from "../testing/archived-log.ts";
 import { ScriptedCluster } from "../testing/scripted-cluster.ts";
@@ -14,8 +16,8 @@ import { recordClockStep } from "../timeline/clock-steps.ts";
 import { PeriodicPruner } from "./periodic-pruner.ts";
 import { pruneTimeline, pruneTimelines } from "./prune-archive.ts";
 import { Pruner } from "./pruning.ts";
-import { REMOVAL_BATCH } from "./removal.ts";
-import { replacedTimelines } from "./retention.ts";
+import { removeRedundant } from "./removal.ts";
+import { outdated, replacedTimelines } from "./retention.ts";
 
 const DAY_MS = 86_400_000;
 const RETENTION_MS = 7 * DAY_MS;
@@ -196,13 +198,37 @@ test("a first run that may be postponed leaves orphans until the next, but no ex
   expect(await bases()).toHaveLength(1);
 });
 
-long.test("a replaced timeline with more parts than one batch is removed completely", async () => {
-  const { clock, store, files, first, promote, prune, startCopy } = await setup();
-  for (let at = 0; at < REMOVAL_BATCH + 10; at++) {
+test("a replaced timeline with more parts than one page is removed completely", async () => {
+  const { clock, store, files, first, promote, cutoffMs, startCopy } = await setup();
+  for (let at = 0; at < 50; at++) {
     store.objects.set(partName(first.timeline, 100 + at, new Uint8Array(32)), EMPTY_BYTES);
   }
   await promote(await startCopy());
   clock.advance(RETENTION_MS);
-  await prune();
+  const paged = new RetryingStore(new PagedStore(store, "honors", 20), clock, files.tools.random);
+  await pruneTimelines(new ArchiveFiles(paged, files.tools, clock), cutoffMs());
   expect(await files.list(`${first.timeline}/`)).toEqual([]);
+});
+
+test("a replaced timeline stays if the store has recently received its log, whatever the member's clock said", async () => {
+  const { clock, skew, files, first, promote, prune, startCopy } = await setup();
+  await promote(await startCopy());
+  clock.advance(2 * RETENTION_MS);
+  skew.memberMs = -2 * RETENTION_MS;
+  await first.put("key");
+  skew.memberMs = 0;
+  await prune();
+  expect(await files.timelines()).toContain(first.timeline);
+});
+
+test("a base that was written again with another log number replaces nothing", async () => {
+  const { files, first, addBase, bases } = await setup();
+  await addBase();
+  await first.put("key");
+  const listing = await files.listing(first.timeline);
+  const { mark, logNumber } = await files.base(first.timeline, listing.bases[1].index);
+  const stale = { mark, logNumber: logNumber + 1 };
+  const redundancy = outdated(listing, [stale], stale);
+  expect(await removeRedundant(files, first.timeline, listing, redundancy)).toBe(0);
+  expect(await bases()).toHaveLength(2);
 });

@@ -6,8 +6,10 @@ import type { ArchiveFiles } from "../format/archive-files.ts";
 import type { Listing, Place } from "../format/names.ts";
 import { scan, visitObjects } from "../format/scan.ts";
 import { listBounds } from "../timeline/log-files.ts";
-import { REMOVAL_BATCH } from "./removal.ts";
 import { type BaseHead, crowded } from "./retention.ts";
+
+/** Number of overlaps whose names are held at once. */
+const REMOVAL_BATCH = 20_000;
 
 /** Lists what `outdated` needs for any of some bases. This includes parts whose manifest is gone. */
 export function listOutdated(
