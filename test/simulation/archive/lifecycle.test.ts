@@ -116,6 +116,36 @@ test("a lease that expires during an idle stop does not keep the others alive", 
     expect(after.member!.state.lessor.has(long!)).toBe(false);
   }));
 
+test("a stop is audited and recorded while the retention is removing a timeline", () =>
+  runScenario(
+    "backup",
+    async (run) => {
+      const first = await run.start();
+      await run.write(first);
+      const removal = new RegExp(`^remove ${first.timeline()}/`);
+      await run.stop(first);
+      await run.restores.rollBack(await run.latest());
+      await run.quiet(2 * HOUR_MS);
+      const removals = Array.from({ length: 20 }, () => run.delay(removal, 4000));
+      const before = await run.start();
+      await removals[0];
+      const lease = await run.fleet.clients.grant(before, 60);
+      const key = await run.write(before);
+      // Only an audit notices that the base is gone.
+      const bases = `${before.timeline()}/base/`;
+      run.bucket.empty((name) => !name.startsWith(bases));
+      await run.stop(before, true);
+      expect(await run.objects(new RegExp(bases))).toHaveLength(1);
+      expect((await run.latest()).keys).toContain(key);
+
+      await run.quiet(HOUR_MS);
+      const after = await run.start(before.disk);
+      await run.quiet(5000);
+      expect(after.member!.state.lessor.has(lease!)).toBe(false);
+    },
+    { retentionMs: HOUR_MS },
+  ));
+
 test("a second member is archived before its addition is acknowledged", () =>
   runScenario(
     "backup",

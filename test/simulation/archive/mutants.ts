@@ -219,6 +219,14 @@ const MUTANTS: readonly [name: string, finder: Mode | NamedTest, ...edits: Edit[
     ),
   ],
   [
+    "the audit of a stop waits for pruning",
+    testIn(
+      "lifecycle",
+      "a stop is audited and recorded while the retention is removing a timeline",
+    ),
+    edit("archive/writer/maintenance.ts", "(isStopping || !this.#isPruning)", "!this.#isPruning"),
+  ],
+  [
     "a current timeline without data is never replaced",
     testIn("lifecycle", "a member replaces a current timeline of which only the name is left"),
     edit("archive/catalog/own-timeline.ts", "return isOnly &&", "return false &&"),
