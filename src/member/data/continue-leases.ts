@@ -27,7 +27,9 @@ export async function continueLeases(running: RunningMember, isRestart: boolean)
   }
   if (running.isStopping) return;
   if (!options.isInMemory) {
-    const expiries = restoreExpiries(member, isRestart);
+    // This directory may be a copy, whose original kept renewing leases until the takeover.
+    const mayBeStale = running.archive?.hasDisplacedOwner?.() === true;
+    const expiries = restoreExpiries(member, isRestart, mayBeStale);
     running.onStopped = () => expiries.close();
   }
   while (state.lessor.count() > state.lessor.deadlineCount() && mayWait()) {
@@ -37,7 +39,11 @@ export async function continueLeases(running: RunningMember, isRestart: boolean)
   }
 }
 
-function restoreExpiries({ state, node, options }: Member, isRestart: boolean): LeaseExpiries {
+function restoreExpiries(
+  { state, node, options }: Member,
+  isRestart: boolean,
+  mayBeStale: boolean,
+): LeaseExpiries {
   const { lessor } = state;
   const { clock, disk, dataDirectory } = options;
   const expiries = new LeaseExpiries({
@@ -54,11 +60,11 @@ function restoreExpiries({ state, node, options }: Member, isRestart: boolean): 
     onRevoke(id);
   };
   if (lessor.count() === lessor.deadlineCount()) return expiries;
-  const recorded = expiries.read();
+  const recorded = mayBeStale ? null : expiries.read();
   const [nowMs, wallMs] = [clock.monotonicMs(), clock.wallMs()];
   for (const { id, ttlSeconds, expiryMs, deadlineMs } of lessor.leases()) {
     if (deadlineMs > 0) continue;
-    const expiresMs = recorded.get(id);
+    const expiresMs = recorded?.get(id);
     // The limit applies if the clock has been set back.
     const leftMs = Math.min(
       expiresMs === undefined ? expiryMs - nowMs : expiresMs - wallMs,

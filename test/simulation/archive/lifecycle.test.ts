@@ -146,6 +146,28 @@ test("a stop is audited and recorded while the retention is removing a timeline"
     { retentionMs: HOUR_MS },
   ));
 
+test("an embedded member on a copied disk honors the renewals since the copy", () =>
+  runScenario(
+    "synced",
+    async (run) => {
+      const original = await run.start();
+      const lease = (await run.fleet.clients.grant(original, 20))!;
+      // This instance is killed before it opens its files, so it only keeps a copy of the disk.
+      const copy = run.fleet.start(original.disk, "m1", false);
+      copy.kill();
+      await run.quiet(15_000);
+      expect(await run.fleet.clients.keepAlive(original, lease)).toBe(20);
+      const promisedMs = run.stage.nowMs + 20_000;
+
+      const successor = await run.start(copy.disk);
+      await run.quiet(promisedMs - run.stage.nowMs);
+      expect(successor.member!.state.lessor.has(lease)).toBe(true);
+      await run.quiet(10_000);
+      expect(successor.member!.state.lessor.has(lease)).toBe(false);
+    },
+    { embedding: "private" },
+  ));
+
 test("a second member is archived before its addition is acknowledged", () =>
   runScenario(
     "backup",

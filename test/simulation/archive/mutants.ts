@@ -227,6 +227,11 @@ const MUTANTS: readonly [name: string, finder: Mode | NamedTest, ...edits: Edit[
     edit("archive/writer/maintenance.ts", "(isStopping || !this.#isPruning)", "!this.#isPruning"),
   ],
   [
+    "an embedded member trusts the expiry times on a copied disk",
+    testIn("lifecycle", "an embedded member on a copied disk honors the renewals since the copy"),
+    edit("archive/writer/timeline-writer.ts", "acquired.previous.leaseMs > 0", "false"),
+  ],
+  [
     "a current timeline without data is never replaced",
     testIn("lifecycle", "a member replaces a current timeline of which only the name is left"),
     edit("archive/catalog/own-timeline.ts", "return isOnly &&", "return false &&"),
