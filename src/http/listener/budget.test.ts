@@ -190,14 +190,17 @@ quickTest("a long pipeline runs in batches, and is not read meanwhile", async ()
   await expectAllResponses();
 });
 
-quickTest("a client that leaves its pipeline frees the room", async () => {
-  const { budget, socket, served, send } = await startPipelined(8 * MEBI);
-  send(100);
-  await until(() => served.length === 65);
-  socket.destroy();
-  await until(() => budget.bytes === 0);
-  expect(served.length).toBe(65);
-});
+quickTest(
+  "a client that leaves its pipeline has its writes served, and frees the room",
+  async () => {
+    const { budget, socket, served, send } = await startPipelined(8 * MEBI);
+    send(100);
+    await until(() => served.length === 65);
+    socket.end();
+    await until(() => budget.bytes === 0);
+    expect(served.length).toBe(100);
+  },
+);
 
 quickTest("a short pipeline is served while others have filled the budget", async () => {
   const { budget, served, socket, send, expectAllResponses } = await startPipelined(MEBI);

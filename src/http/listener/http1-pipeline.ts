@@ -17,13 +17,19 @@ export class Http1Pipeline {
   readonly #answers: ByteAccount;
   /** Functions that serve the waiting requests, in their order. */
   readonly #waiting = new Map<ServerResponse, () => void>();
-  #aheadCount = 0;
+  readonly #ahead = new Set<ServerResponse>();
 
   constructor(socket: Socket, answers: ByteAccount) {
     this.#socket = socket;
     this.#answers = answers;
     // node:http resumes the socket after every request.
     socket.on("resume", () => this.#waiting.size > 0 && socket.pause());
+    // A client may send writes and leave without their responses. This runs before node:http aborts the requests.
+    socket.prependListener("end", () => {
+      for (const response of this.#waiting.keys()) {
+        if (response.req.method !== "GET") this.#start(response);
+      }
+    });
   }
 
   /** If there is no room even to wait, this closes the connection, since an error would have to wait as well. */
@@ -40,8 +46,7 @@ export class Http1Pipeline {
       if (this.#waiting.has(response)) {
         this.#start(response);
         this.#startAhead();
-      } else {
-        this.#aheadCount--;
+      } else if (this.#ahead.delete(response)) {
         this.#answers.giveBack(SMALL_ANSWER_BYTES);
       }
     };
@@ -52,12 +57,12 @@ export class Http1Pipeline {
   /** Starts waiting requests and reserves room for small responses. A larger response is checked when it exists. */
   #startAhead(): void {
     for (const response of this.#waiting.keys()) {
-      if (this.#aheadCount === AHEAD_MAX || this.#answers.isPressed) {
+      if (this.#ahead.size === AHEAD_MAX || this.#answers.isPressed) {
         this.#socket.pause();
         return;
       }
       this.#start(response);
-      this.#aheadCount++;
+      this.#ahead.add(response);
       this.#answers.add(SMALL_ANSWER_BYTES);
     }
   }
