@@ -93,6 +93,11 @@ test("the parts of a list stay below a small --max-response-bytes", async () => 
   const { world, text } = setup(new MemberWorld({ responseBytesMax: 65_536 }).start());
   for (let i = 0; i < 70; i++) world.put(`k/${i}`, "v".repeat(1000));
   expect(await text("GET /kv/k/?list=json")).toContain('"count":70');
+  // This value fits only without the keys before it.
+  world.put("k/z", "v".repeat(65_000));
+  expect((await text("GET /kv/k/?list=json")).match(/"key"/g)).toHaveLength(71);
+  world.put("k/z", "v".repeat(66_000));
+  expect(await text("GET /kv/k/z?list=json")).toContain("--max-response-bytes");
 });
 
 test("a get of a large value has its expiry", async () => {
