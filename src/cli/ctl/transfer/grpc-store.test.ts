@@ -2,6 +2,8 @@ import { expect, test } from "bun:test";
 import {
   AppliedWriteError,
   EtcdError,
+  errAuthOldRevision,
+  errInvalidAuthToken,
   errNoSpace,
   errPermissionDenied,
   GrpcCode,
@@ -21,6 +23,21 @@ test("a page ends early if its values turn out to be large", async () => {
   const { records, hasMore } = await store.readPage(request);
   expect([records.length, hasMore]).toEqual([4, true]);
 });
+
+test.each([errInvalidAuthToken, errAuthOldRevision].map((error) => [error.message, error]))(
+  "a page is read in one call if its stream fails with %j",
+  async (_message, error) => {
+    const kvs = [{ key: latin1Bytes("a1"), value: utf8("v"), lease: 0n, mod_revision: 2 }];
+    const kv = {
+      async *rangeStream() {
+        yield Promise.reject(error);
+      },
+      range: async () => ({ header: { revision: 2 }, kvs, count: 1 }),
+    };
+    const request = { key: latin1Bytes("a"), isPrefix: true, revision: 0, limit: 512 };
+    expect((await new GrpcStore({ client: { kv } }).readPage(request)).records).toHaveLength(1);
+  },
+);
 
 test("a large range is read completely, without counting all of it for each page", async () => {
   const names = Array.from({ length: 40_000 }, (_, i) => `a${100_000 + i}`);
