@@ -56,3 +56,24 @@ test("elect --listen prints each leader once, even one that campaigned before th
   expect([stdout, logIns]).toEqual(["e/a\nfirst\ne/a\nsecond\n", 4]);
   expect(stderr).toEndWith("denied\n");
 });
+
+test("elect --listen watches from the revision that it has read, and reads again after a compaction", async () => {
+  const leaders = [
+    ["first", 5],
+    ["second", 20],
+  ];
+  const starts = [];
+  const endpoint = await member((name, { create_request }, call) => {
+    if (create_request) {
+      starts.push(create_request.start_revision);
+      return call.send({ canceled: true, compact_revision: 30 });
+    }
+    if (name !== "Range") return;
+    if (leaders.length === 0) return call.finish(GrpcCode.PermissionDenied, "denied");
+    const [value, revision] = leaders.shift();
+    const kvs = [{ key, value: utf8(value), mod_revision: revision }];
+    call.answer({ header: { revision: revision + 1 }, kvs });
+  });
+  const { stdout } = await elect("--listen", "e", "--endpoints", endpoint);
+  expect([stdout, starts]).toEqual(["e/a\nfirst\ne/a\nsecond\n", [7, 22]]);
+});
