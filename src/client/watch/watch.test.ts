@@ -111,7 +111,7 @@ test.each([
 ])("a watch resumes on a cluster that %s", async (_name, header, currentRevision, expected) => {
   let stream: FakeCall;
   let creates = 0;
-  const sendEvent = () => stream.send({ watch_id: 1, events: [{ kv: { mod_revision: 10 } }] });
+  const sendEvent = () => stream.send({ events: [{ kv: { mod_revision: 10 } }] });
   const member = await FakeMember.start((name, { count_only }, call) => {
     if (name === "Range") {
       call.answer({ header: { revision: currentRevision } });
@@ -159,6 +159,35 @@ test("a new watch is not compared with the revision of watches that have ended",
   // A check of the revision would be sent before this call.
   await client.kv.put({ key: utf8("other") });
   expect([names, client.watch.watcherCount]).toEqual([["Put"], 1]);
+  client.close();
+  member.stop();
+});
+
+test("watchers use the IDs that a server assigns, as etcd's proxy does", async () => {
+  const canceled = [];
+  let nextId = 0;
+  const member = await FakeMember.start((_name, { create_request, cancel_request }, call) => {
+    if (cancel_request) return canceled.push(Number(cancel_request.watch_id));
+    const watch_id = nextId++;
+    call.send({ watch_id, created: true });
+    call.send({ watch_id, events: [{ kv: { key: create_request.key, mod_revision: 2 } }] });
+  });
+  const client = new Client({ clock, endpoints: [member.endpoint] });
+  const seen = [];
+  const watch = (name) => {
+    const onResponse = ({ events }) => seen.push(...events.map(({ kv }) => [name, kv.key[0]]));
+    return client.watch.watch({ key: Uint8Array.of(name) }, { onResponse, onEnd() {} });
+  };
+  const [, second] = [watch(7), watch(8)];
+  await until(() => seen.length === 2);
+  watch(9).cancel();
+  second.cancel();
+  await until(() => canceled.length === 2);
+  expect(seen).toEqual([
+    [7, 7],
+    [8, 8],
+  ]);
+  expect(canceled).toEqual([1, 2]);
   client.close();
   member.stop();
 });
