@@ -116,6 +116,18 @@ test("a lease that expires during an idle stop does not keep the others alive", 
     expect(after.member!.state.lessor.has(long!)).toBe(false);
   }));
 
+test("a stop during a pruning also removes the objects that were merged meanwhile", () =>
+  runScenario("synced", async (run) => {
+    const member = await run.start();
+    let isPruning = false;
+    void run.delay(/^remove .*\/log\//, 3000).then(() => (isPruning = true));
+    while (!isPruning) await run.write(member);
+    const earlier = await run.objects(/\/log\//);
+    for (let i = 0; i < 20; i++) await run.fleet.clients.write(member);
+    await run.stop(member, true);
+    expect(await run.objects(/\/log\//)).not.toContain(earlier.at(-1));
+  }));
+
 test("a stop is audited and recorded while the retention is removing a timeline", () =>
   runScenario(
     "backup",

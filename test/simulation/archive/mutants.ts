@@ -224,7 +224,11 @@ const MUTANTS: readonly [name: string, finder: Mode | NamedTest, ...edits: Edit[
       "lifecycle",
       "a stop is audited and recorded while the retention is removing a timeline",
     ),
-    edit("archive/writer/maintenance.ts", "(isStopping || !this.#isPruning)", "!this.#isPruning"),
+    edit(
+      "archive/writer/maintenance.ts",
+      "(isStopping || this.#pruning === null)",
+      "this.#pruning === null",
+    ),
   ],
   [
     "an embedded member trusts the expiry times on a copied disk",
