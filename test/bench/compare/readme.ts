@@ -35,7 +35,10 @@ export function readmeText(etcdVersion: string, results: ReadonlyMap<Measurement
   const [worst] = all.filter(({ factor }) => factor >= 0).sort((a, b) => a.factor - b.factor);
   if (worst) {
     const unit = worst.unit.replace(/^(?!p\d)./, (letter) => letter.toUpperCase());
-    names.set(worst, `${names.get(worst) ?? `${unit} for ${worst.load}`} (cairn's worst result)`);
+    names.set(
+      worst,
+      `${names.get(worst) ?? `${unit} for ${worst.load}`} (cairn's worst result of that run)`,
+    );
   }
   const lines = [...names].map(([{ values, digits }, name]) => {
     const cells = values.map((value) =>

@@ -105,9 +105,12 @@ test("the degraded table has its own place on the page", () => {
 test.each([
   [
     "p999Ms",
-    "| p99.9 latency at 100 puts per second, in ms (cairn's worst result) | 2.0 | 9.0 | 3.0 |",
+    "| p99.9 latency at 100 puts per second, in ms (cairn's worst result of that run) | 2.0 | 9.0 | 3.0 |",
   ],
-  ["pauseMs", "| Longest pause in ms for a rolling restart (cairn's worst result) | 2 | 9 | 3 |"],
+  [
+    "pauseMs",
+    "| Longest pause in ms for a rolling restart (cairn's worst result of that run) | 2 | 9 | 3 |",
+  ],
 ])("the README has both executables, and the worst row if that is %s", (worst, line) => {
   const results = new Map(
     measurements.map((measurement) => {
