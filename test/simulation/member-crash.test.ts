@@ -2,7 +2,7 @@
 // not asked for appears, the revision never goes back, and a second restart finds the same state as the first.
 
 import { expect, spyOn } from "bun:test";
-import { decodeKeyValue, type RangeResponseInit } from "../../src/api/index.ts";
+import { decodeKeyValue, EncodedMessage, type RangeResponseInit } from "../../src/api/index.ts";
 import { utf8, utf8Text } from "../../src/base/bytes.ts";
 import { newBunDigest } from "../../src/io/bun/index.ts";
 import { silentLogger } from "../../src/io/index.ts";
@@ -160,7 +160,7 @@ class Simulation {
       this.member!.services.kv.range(
         rangeRequest(utf8(`key-${i}`)),
         simCall<RangeResponseInit>((response) => {
-          answer = response;
+          answer = response instanceof EncodedMessage ? response.plain() : response;
         }),
       );
       this.runUntil(() => answer !== null);
