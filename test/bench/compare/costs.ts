@@ -15,6 +15,7 @@ const PEAK: Row = { key: "peakMiB", unit: "peak MiB", digits: 0 };
 const ALL_KEYS = { key: utf8(KEY_PREFIX), range_end: prefixRangeEnd(utf8(KEY_PREFIX)) };
 const KILOBYTE = crypto.getRandomValues(new Uint8Array(1000));
 const MEGABYTE = Buffer.alloc(1_000_000, KILOBYTE);
+const MEGABYTE_KEYS = 80;
 /** Time after a write in which both stores have committed their database. */
 const SETTLE_MS = 1100;
 const SAMPLE_MS = 25;
@@ -92,6 +93,15 @@ async function awaitEvents({ watch }: Client, request: object, count: number, ac
     if (left <= 0) return;
   }
   throw new Error(`the watch ended with ${left} events left`);
+}
+
+async function fillMegabytes({ url }: Cluster): Promise<void> {
+  const client = new Client({ clock: new BunClock(), endpoints: [url] });
+  try {
+    for (let i = 0; i < MEGABYTE_KEYS; i++) await client.kv.put({ key: keyAt(i), value: MEGABYTE });
+  } finally {
+    client.close();
+  }
 }
 
 const crashRestart: Measurement = {
@@ -180,10 +190,18 @@ export const COST_SCENARIOS: readonly Scenario[] = [
   scenario("megabytes", undefined, [
     operation("put, 1 MB", {
       rows: [{ ...CPU, digits: 1 }, PEAK],
-      count: 80,
+      count: MEGABYTE_KEYS,
       width: 8,
       writes: true,
       run: ({ client }, index) => client.kv.put({ key: keyAt(index), value: MEGABYTE }),
+    }),
+  ]),
+  scenario("megabyte-reads", fillMegabytes, [
+    operation("get, 1 MB", {
+      rows: [{ ...CPU, digits: 2 }, PEAK],
+      count: 800,
+      width: 8,
+      run: ({ client }, index) => client.kv.range({ key: keyAt(index % MEGABYTE_KEYS) }),
     }),
   ]),
   scenario("small-store", (cluster) => fillKeys(cluster, 500), [
