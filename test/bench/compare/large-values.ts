@@ -38,6 +38,14 @@ export async function overwrite(cluster: Cluster, scale: number): Promise<Figure
   return { perSecond: await put(cluster, putsOf(KEYS * scale, false), OVERWRITES * scale) };
 }
 
+/**
+ * Deletes a missing key once a second, which adds a log entry but no revision. In an idle cluster, etcd's learner may
+ * never serve: it rejects its own registration as "too many requests" until it applies an entry after the snapshot.
+ */
 export async function catchUp(cluster: Cluster): Promise<Figures> {
-  return { seconds: (await cluster.measureCatchUpMs()) / 1000 };
+  const writer = setInterval(() => {
+    cluster.post("/v3/kv/deleterange", { key: btoa("missing") }).catch(console.error);
+  }, 1000);
+  const elapsedMs = await cluster.measureCatchUpMs().finally(() => clearInterval(writer));
+  return { seconds: elapsedMs / 1000 };
 }
