@@ -178,6 +178,22 @@ describeInBrowser("the console's editor", (browser) => {
     expect(await read("notes/taken")).toMatchObject({ value: "mine", lease: expect.any(String) });
   });
 
+  test("an editor that is left before the browser draws it causes no error", async () => {
+    await using tab = await openTab(browser(), member.url);
+    const { page } = tab;
+    // As in a background tab, no frame is drawn until the test allows it.
+    await page.addInitScript(() => {
+      globalThis.heldFrames = [];
+      globalThis.requestAnimationFrame = (callback) => globalThis.heldFrames.push(callback);
+    });
+    await tab.open("/keys?key=config/shop/banner&edit");
+    await page.locator("textarea").waitFor();
+    await tab.follow("Leases");
+    await page.locator("textarea").waitFor({ state: "detached" });
+    const frames = await page.evaluate(() => globalThis.heldFrames.map((draw) => draw()).length);
+    expect(frames).toBeGreaterThan(0);
+  });
+
   test("a draft is discarded if another user logs in, or after a confirmed logout", async () => {
     await limitAccess(member.url);
     await using tab = await openTab(browser(), member.url);

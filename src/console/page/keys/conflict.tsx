@@ -1,4 +1,5 @@
-import { useEffect, useMemo, useRef } from "hono/jsx/dom";
+import { useMemo, useRef } from "hono/jsx/dom";
+import { useElementEffect } from "../parts/element-effect.ts";
 import type { Base } from "../state/drafts.ts";
 import type { Entry } from "../state/keys.ts";
 import { countText } from "../text/format.ts";
@@ -19,9 +20,7 @@ interface ConflictProps {
 /** Shows the change that made a save fail, and the ways to resolve the conflict. */
 export function Conflict({ base, theirs, ttl, isBusy, onOverwrite, onUseTheirs }: ConflictProps) {
   const section = useRef<HTMLElement>(null);
-  useEffect(() => {
-    section.current!.scrollIntoView({ block: "nearest" });
-  }, [theirs]);
+  useElementEffect(section, (element) => element.scrollIntoView({ block: "nearest" }), [theirs]);
   // The form is rendered again for every keystroke.
   const change = useMemo(() => <TheirChange base={base} theirs={theirs} />, [base, theirs]);
   return (

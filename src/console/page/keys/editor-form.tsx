@@ -1,7 +1,8 @@
 /** Edits a value. Every change is kept as a draft, and a save is conditional on the revision that was edited. */
-import { useEffect, useRef, useState } from "hono/jsx/dom";
+import { useRef, useState } from "hono/jsx/dom";
 import { useAction } from "../parts/action.ts";
 import { Confirmation } from "../parts/dialog.tsx";
+import { useElementEffect } from "../parts/element-effect.ts";
 import { keyAddress } from "../parts/key-link.tsx";
 import { ProblemNote } from "../parts/states.tsx";
 import { goTo } from "../state/address.ts";
@@ -89,13 +90,14 @@ export function EditorForm({ name, initial, back }: EditorFormProps) {
     field("text")!.value = next.text;
     update(next);
   };
-  useEffect(() => {
+  const showInitial = () => {
     for (const own of ["name", "ttl", "text"] as const) {
       const input = field(own);
       if (input !== null) input.value = initial[own];
     }
     (field("name") ?? field("text"))!.focus();
-  }, []);
+  };
+  useElementEffect(form, showInitial, []);
   const onInput = (event: Event) => {
     const { name: own, value } = event.target as HTMLInputElement;
     // A conflict belongs to a name, and a syntax error to a text.

@@ -1,4 +1,5 @@
-import { useEffect, useRef } from "hono/jsx/dom";
+import { useRef } from "hono/jsx/dom";
+import { useElementEffect } from "../parts/element-effect.ts";
 import { Icon } from "../parts/icon.tsx";
 import { addressOf, type Fields, goTo } from "../state/address.ts";
 import { type KeyName, nameOfText, textOfName } from "../state/key-name.ts";
@@ -11,16 +12,17 @@ export function SearchField({ search: fields }: { readonly search: Fields }) {
   const { find } = fields;
   const field = useRef<HTMLInputElement>(null);
   const timer = useRef(0);
-  useEffect(() => {
-    const input = field.current!;
+  const showSearch = (input: HTMLInputElement) => {
     if (document.activeElement !== input) input.value = textOfName(find ?? "");
     // The user opened this view to search.
     if (find === "") input.focus();
-  }, [find]);
+  };
+  useElementEffect(field, showSearch, [find]);
   const search = () => {
     clearTimeout(timer.current);
     timer.current = window.setTimeout(() => {
-      const text = nameOfText(field.current!.value);
+      if (field.current === null) return;
+      const text = nameOfText(field.current.value);
       goTo(addressOf("keys", text ? { ...fields, find: text } : {}), find !== undefined);
     }, PAUSE_MS);
   };

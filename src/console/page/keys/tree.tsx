@@ -1,6 +1,7 @@
 /** Shows the tree of keys. It loads the open prefixes, and the arrow keys move through it. */
-import { useEffect, useRef, useState } from "hono/jsx/dom";
+import { useRef, useState } from "hono/jsx/dom";
 import { byteSizeText } from "../../../base/byte-size.ts";
+import { useElementEffect } from "../parts/element-effect.ts";
 import { Icon } from "../parts/icon.tsx";
 import { keyAddress, NameText, prefixAddress } from "../parts/key-link.tsx";
 import { goTo } from "../state/address.ts";
@@ -90,9 +91,8 @@ function Item({ entry, isOnly, ...branch }: ItemProps) {
   const isOpen = isPrefix && (isOpenByUser ?? isOpenAtFirst);
   const isSelected = selected === name;
   const element = useRef<HTMLAnchorElement>(null);
-  useEffect(() => {
-    if (isSelected) element.current!.scrollIntoView({ block: "nearest" });
-  }, [isSelected]);
+  const reveal = (link: HTMLElement) => isSelected && link.scrollIntoView({ block: "nearest" });
+  useElementEffect(element, reveal, [isSelected]);
   const href = isPrefix ? prefixAddress(name) : keyAddress(name);
   const choose = (event: Event) => {
     const { ctrlKey, metaKey, shiftKey } = event as MouseEvent;

@@ -1,4 +1,5 @@
-import { type Child, useEffect, useRef } from "hono/jsx/dom";
+import { type Child, useRef } from "hono/jsx/dom";
+import { useElementEffect } from "./element-effect.ts";
 
 interface DialogProps {
   readonly title: string;
@@ -10,7 +11,7 @@ interface DialogProps {
 /** Window in front of the page. The browser keeps the focus inside, and closes it with Escape. */
 export function Dialog({ title, isWide, onClose, children }: DialogProps) {
   const dialog = useRef<HTMLDialogElement>(null);
-  useEffect(() => dialog.current!.showModal(), []);
+  useElementEffect(dialog, (element) => element.showModal(), []);
   return (
     <dialog ref={dialog} class={isWide ? "large" : undefined} aria-label={title} onClose={onClose}>
       <h2>{title}</h2>
