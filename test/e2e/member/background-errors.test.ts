@@ -15,6 +15,8 @@ const { test } = long.needs("linux", "root", "strace");
 const CALLS = "statx,statfs,openat,getdents64,?access,faccessat,?faccessat2";
 /** The database is examined once a second, so all timers with that interval have run by then. */
 const FAILED_CHECKS = 4;
+/** All writes must fit into the open segment, because a member that cannot create the next one has to exit. */
+const WRITES_PER_CHECK = 25;
 
 const files = new CertificateDirectory();
 const root = realpathSync(files.path);
@@ -23,18 +25,20 @@ afterAll(async () => {
   files.remove();
 });
 
-/** Calls `work` again and again while the calls fail. */
+/** Calls `work` after each failed check of the database, while the calls still fail. */
 async function whileFailing(pid, code, work) {
   const path = files.write(`${pid}.trace`, "");
   const options = ["-e", `trace=${CALLS}`, "-e", `inject=${CALLS}:error=${code}`];
   const tracer = Bun.spawn(["strace", "-f", "-qq", "-o", path, ...options, "-p", `${pid}`]);
   try {
-    await until(async () => {
-      expect(tracer.exitCode).toBeNull();
-      await work();
-      const checks = readFileSync(path, "utf8").match(/statx\(AT_FDCWD, "[^"]*snap\/db"/g);
-      return checks?.length >= FAILED_CHECKS;
-    });
+    for (let count = 1; count <= FAILED_CHECKS; count++) {
+      await until(() => {
+        expect(tracer.exitCode).toBeNull();
+        const checks = readFileSync(path, "utf8").match(/statx\(AT_FDCWD, "[^"]*snap\/db"/g);
+        return checks?.length >= count;
+      });
+      for (let i = 0; i < WRITES_PER_CHECK; i++) await work();
+    }
   } finally {
     tracer.kill("SIGKILL");
     await tracer.exited;
