@@ -6,6 +6,15 @@ import { type ConsoleMember, startFilled } from "./member.ts";
 import { describeInBrowser, openTab } from "./suite.ts";
 import { limitAccess } from "./users.ts";
 
+/** Draws no frame, as in a background tab. The returned function draws those that are waiting, and counts them. */
+async function holdFrames(page) {
+  await page.addInitScript(() => {
+    globalThis.heldFrames = [];
+    globalThis.requestAnimationFrame = (callback) => globalThis.heldFrames.push(callback);
+  });
+  return () => page.evaluate(() => globalThis.heldFrames.splice(0).map((draw) => draw()).length);
+}
+
 describeInBrowser("the console's editor", (browser) => {
   let member: ConsoleMember;
   beforeAll(async () => {
@@ -181,17 +190,37 @@ describeInBrowser("the console's editor", (browser) => {
   test("an editor that is left before the browser draws it causes no error", async () => {
     await using tab = await openTab(browser(), member.url);
     const { page } = tab;
-    // As in a background tab, no frame is drawn until the test allows it.
-    await page.addInitScript(() => {
-      globalThis.heldFrames = [];
-      globalThis.requestAnimationFrame = (callback) => globalThis.heldFrames.push(callback);
-    });
+    const drawFrames = await holdFrames(page);
     await tab.open("/keys?key=config/shop/banner&edit");
     await page.locator("textarea").waitFor();
     await tab.follow("Leases");
     await page.locator("textarea").waitFor({ state: "detached" });
-    const frames = await page.evaluate(() => globalThis.heldFrames.map((draw) => draw()).length);
-    expect(frames).toBeGreaterThan(0);
+    expect(await drawFrames()).toBeGreaterThan(0);
+  });
+
+  test("text that is typed before the first frame stays in the editor", async () => {
+    await using tab = await openTab(browser(), member.url);
+    const drawFrames = await holdFrames(tab.page);
+    await tab.open("/keys?key=config/shop/banner&edit");
+    const field = tab.page.locator("textarea");
+    await field.fill("typed");
+    await drawFrames();
+    expect(await field.inputValue()).toBe("typed");
+  });
+
+  test("a search that is still pending does not close an editor that was opened since", async () => {
+    await using tab = await openTab(browser(), member.url);
+    const { page } = tab;
+    await page.clock.install();
+    await tab.open("/keys?key=config/shop/banner");
+    await page.getByRole("link", { name: "Edit", exact: true }).evaluate((edit) => {
+      const search = document.querySelector("input[type=search]");
+      search.value = "shop";
+      search.dispatchEvent(new Event("input", { bubbles: true }));
+      edit.click();
+    });
+    await page.clock.runFor(1000);
+    expect(page.url()).toContain("edit");
   });
 
   test("a draft is discarded if another user logs in, or after a confirmed logout", async () => {

@@ -1,5 +1,5 @@
 /** Edits a value. Every change is kept as a draft, and a save is conditional on the revision that was edited. */
-import { useRef, useState } from "hono/jsx/dom";
+import { useLayoutEffect, useRef, useState } from "hono/jsx/dom";
 import { useAction } from "../parts/action.ts";
 import { Confirmation } from "../parts/dialog.tsx";
 import { useElementEffect } from "../parts/element-effect.ts";
@@ -90,14 +90,14 @@ export function EditorForm({ name, initial, back }: EditorFormProps) {
     field("text")!.value = next.text;
     update(next);
   };
-  const showInitial = () => {
+  // The fields are filled at once, before anything can be typed. They can only get the focus once they are on the page.
+  useLayoutEffect(() => {
     for (const own of ["name", "ttl", "text"] as const) {
       const input = field(own);
       if (input !== null) input.value = initial[own];
     }
-    (field("name") ?? field("text"))!.focus();
-  };
-  useElementEffect(form, showInitial, []);
+  }, []);
+  useElementEffect(form, () => (field("name") ?? field("text"))!.focus(), []);
   const onInput = (event: Event) => {
     const { name: own, value } = event.target as HTMLInputElement;
     // A conflict belongs to a name, and a syntax error to a text.

@@ -20,8 +20,10 @@ export function SearchField({ search: fields }: { readonly search: Fields }) {
   useElementEffect(field, showSearch, [find]);
   const search = () => {
     clearTimeout(timer.current);
+    const { href } = location;
     timer.current = window.setTimeout(() => {
-      if (field.current === null) return;
+      // The user may have moved on during the pause.
+      if (field.current === null || location.href !== href) return;
       const text = nameOfText(field.current.value);
       goTo(addressOf("keys", text ? { ...fields, find: text } : {}), find !== undefined);
     }, PAUSE_MS);
