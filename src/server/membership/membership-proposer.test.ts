@@ -55,6 +55,7 @@ class Bench {
         memberId,
         isLeader: () => this.leader === memberId,
         leader: () => this.leader,
+        isMembershipChangePending: () => false,
         proposeMembershipChange: (_change, data) => {
           const result = this.results.length > 1 ? this.results.shift()! : this.results[0]!;
           if (typeof result === "number") this.proposed.push(decodeMembershipEntry(data)!);

@@ -50,6 +50,7 @@ export interface MembershipRaft {
   isLeader(): boolean;
   /** 0n while no leader is known. */
   leader(): bigint;
+  isMembershipChangePending(): boolean;
   proposeMembershipChange(change: MembershipChange, data: Uint8Array): ProposeResult;
   /** Returns the last index up to which a member's log agrees with the leader's; -1 if unknown. */
   matchOf(member: bigint): number;
@@ -156,7 +157,8 @@ export class LogMembershipProposer implements MembershipProposer {
   /** Proposes the change if this member leads and raft accepts a change now. */
   #proposeHere(entry: MembershipEntry, data: Uint8Array): Outcome {
     const { raft, wake } = this.#parts;
-    if (!raft.isLeader()) return "not-now";
+    // A follower may already have acknowledged a pending change, so no request is judged without it.
+    if (!raft.isLeader() || raft.isMembershipChangePending()) return "not-now";
     const { change, member } = entry;
     if (change === "remove" && member.id === raft.memberId) this.#handOver();
     const refused = change === "promote" ? this.#refusalToPromote(member.id) : null;

@@ -40,6 +40,7 @@ export function buildMembership(options: MemberOptions, core: CoreParts, parts: 
       memberId,
       isLeader: () => node.isLeader(),
       leader: () => node.leader(),
+      isMembershipChangePending: () => raft.isMembershipChangePending,
       proposeMembershipChange: (change, data) => raft.proposeMembershipChange(change, data),
       matchOf: (member) => raft.matchOf(member),
       voters: () => raft.configuration.voters,
