@@ -221,6 +221,23 @@ describeInBrowser("the console's editor", (browser) => {
     });
     await page.clock.runFor(1000);
     expect(page.url()).toContain("edit");
+    await page.locator("textarea").waitFor();
+  });
+
+  test("a search that is still pending takes an option that was chosen since", async () => {
+    await using tab = await openTab(browser(), member.url);
+    const { page } = tab;
+    await page.clock.install();
+    await tab.open("/keys?find=sh");
+    await page.getByLabel("Ignore case").evaluate((option) => {
+      const search = document.querySelector("input[type=search]");
+      search.focus();
+      search.value = "shop";
+      search.dispatchEvent(new Event("input", { bubbles: true }));
+      option.click();
+    });
+    await page.clock.runFor(1000);
+    expect(new URL(page.url()).search).toBe("?find=shop&ignore-case");
   });
 
   test("a draft is discarded if another user logs in, or after a confirmed logout", async () => {

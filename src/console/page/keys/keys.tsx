@@ -16,7 +16,7 @@ export function Keys() {
   return (
     <div class={`keys ${side}`}>
       <nav class="side" aria-label="Keys">
-        <SearchField search={searchOf(fields)} />
+        <SearchField fields={fields} />
         {find ? (
           <Matches search={searchOf(fields)} selected={key} />
         ) : (

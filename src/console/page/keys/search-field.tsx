@@ -3,13 +3,16 @@ import { useElementEffect } from "../parts/element-effect.ts";
 import { Icon } from "../parts/icon.tsx";
 import { addressOf, type Fields, goTo } from "../state/address.ts";
 import { type KeyName, nameOfText, textOfName } from "../state/key-name.ts";
+import { searchOf } from "../state/search.ts";
 
 const PAUSE_MS = 150;
 const OPEN_TRIES = 20;
 
 /** Searches while the user types. The address has the search, so that it can be sent to others. */
-export function SearchField({ search: fields }: { readonly search: Fields }) {
+export function SearchField({ fields }: { readonly fields: Fields }) {
   const { find } = fields;
+  const latest = useRef(fields);
+  latest.current = fields;
   const field = useRef<HTMLInputElement>(null);
   const timer = useRef(0);
   const showSearch = (input: HTMLInputElement) => {
@@ -22,10 +25,15 @@ export function SearchField({ search: fields }: { readonly search: Fields }) {
     clearTimeout(timer.current);
     const { href } = location;
     timer.current = window.setTimeout(() => {
-      // The user may have moved on during the pause.
-      if (field.current === null || location.href !== href) return;
-      const text = nameOfText(field.current.value);
-      goTo(addressOf("keys", text ? { ...fields, find: text } : {}), find !== undefined);
+      if (field.current === null) return;
+      const text = nameOfText(field.current.value) || undefined;
+      // Whatever the user has opened or chosen during the pause stays.
+      if (location.href !== href) goTo(addressOf("keys", { ...latest.current, find: text }), true);
+      else
+        goTo(
+          addressOf("keys", text ? { ...searchOf(fields), find: text } : {}),
+          find !== undefined,
+        );
     }, PAUSE_MS);
   };
   const onKeyDown = (event: KeyboardEvent) => {
