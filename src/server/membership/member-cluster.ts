@@ -50,7 +50,7 @@ export interface ClusterServerParts {
   readonly fence: Pick<Fence, "splitGuard">;
   readonly guard: ReconfigurationGuard;
   readonly memory: Pick<MemoryGuard, "refuse">;
-  readonly reads: Pick<Reads, "wait">;
+  readonly reads: Pick<Reads, "wait" | "waitBriefly">;
   readonly headers: HeaderFactory;
   readonly clock: Clock;
   readonly logger: Logger;
@@ -109,13 +109,18 @@ export class MemberCluster implements ClusterService {
   }
 
   memberAdd(request: MemberAddRequest, call: UnaryCall<MemberAddResponseInit>): void {
-    const { guard, memory, clock, newDigest, membership, fence } = this.#parts;
     const peerUrls = readUrls(request.peerURLs);
-    if (peerUrls === null) {
-      call.fail(errMemberBadURLs);
-      return;
-    }
-    const { isLearner } = request;
+    if (peerUrls === null) call.fail(errMemberBadURLs);
+    else this.#afterCatchingUp(call, () => this.#add(peerUrls, request.isLearner, call));
+  }
+
+  /** The strict checks need the changes that other members have already acknowledged. */
+  #afterCatchingUp(call: UnaryCall<never>, judge: () => void): void {
+    this.#parts.reads.waitBriefly((error) => (error ? call.fail(error) : judge()));
+  }
+
+  #add(peerUrls: string[], isLearner: boolean, call: UnaryCall<MemberAddResponseInit>): void {
+    const { guard, memory, clock, newDigest, membership, fence } = this.#parts;
     // The id depends on the time, because the id of a removed member with the same URLs must never
     // return.
     let seconds = Math.floor(clock.wallMs() / 1000);
@@ -145,8 +150,10 @@ export class MemberCluster implements ClusterService {
   }
 
   memberRemove({ ID }: MemberRemoveRequest, call: UnaryCall<MemberRemoveResponseInit>): void {
-    const refusal = this.#parts.guard.refusalToRemove(ID);
-    this.#change("remove", named(ID), refusal, call, (response) => call.succeed(response));
+    this.#afterCatchingUp(call, () => {
+      const refusal = this.#parts.guard.refusalToRemove(ID);
+      this.#change("remove", named(ID), refusal, call, (response) => call.succeed(response));
+    });
   }
 
   memberUpdate(request: MemberUpdateRequest, call: UnaryCall<MemberUpdateResponseInit>): void {

@@ -36,6 +36,8 @@ interface Batch {
 const WAITING_MAX = 100_000;
 /** Time without an answer before a question is repeated, as in etcd. */
 const RETRY_MS = 500;
+/** Time after which `waitBriefly` settles for the local state. */
+const BRIEF_WAIT_MS = 1000;
 const UNANSWERED = -1;
 
 export interface ReadsOptions {
@@ -103,6 +105,24 @@ export class Reads {
 
   wait(waiter: ReadWaiter): void {
     this.#add(waiter, "waiters");
+  }
+
+  /**
+   * Waits for a current state on behalf of a request that must also be answered without a quorum. The waiter only gets
+   * an error if this member stops.
+   */
+  waitBriefly(waiter: ReadWaiter): void {
+    const { node, clock } = this.#options;
+    let isWaiting = true;
+    const finish = (): void => {
+      if (!isWaiting) return;
+      isWaiting = false;
+      timer.cancel();
+      waiter(this.#stopped ? this.#stopError() : null);
+    };
+    const timer = clock.setTimer(BRIEF_WAIT_MS, finish);
+    if (node.raft.leader === 0n) finish();
+    else this.wait(finish);
   }
 
   /** Calls the waiter once a quorum has confirmed the leader, however far applying is behind. */
