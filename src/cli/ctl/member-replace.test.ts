@@ -116,6 +116,16 @@ test("a mistyped ID is not reported as replaced", async () => {
   expect([code, stderr]).toEqual([1, "Error: 9 is not a member, and never was one\n"]);
 });
 
+test("a second run prints the settings again, with a name for each member", async () => {
+  const old = { ...member(OLD, "http://old:2380"), name: "m1" };
+  const members = [old, member(3n, URLS[0], true)];
+  const fake = await FakeMember.start((_name, _request, call) => call.answer({ members }));
+  const args = ["member", "replace", "1", `--peer-urls=${URLS}`, "--wait=0s"];
+  const { stdout } = await runOurs({ args }, fake.endpoint);
+  await fake.stop();
+  expect(stdout).toContain('ETCD_INITIAL_CLUSTER="1=http://old:2380,m1=http://new:2380"');
+});
+
 const ADD = ["member", "add", "new", `--peer-urls=${URLS}`];
 
 test.each([

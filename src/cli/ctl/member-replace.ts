@@ -15,6 +15,7 @@ import {
   errTooManyLearners,
   errUnhealthy,
   type Member,
+  type MemberListResponse,
 } from "../../api/index.ts";
 import { hexId } from "../../base/hex-id.ts";
 import { pause } from "../../io/index.ts";
@@ -109,6 +110,7 @@ class Replacement {
   /** The member that this run has added, and the one that it has seen as a learner. */
   #addedId = NO_MEMBER;
   #learnerId = NO_MEMBER;
+  #successorUrls: readonly string[] = [];
   #lastReason = "";
   #hasRemovedFirst = false;
   #hasRemoved = false;
@@ -145,11 +147,23 @@ class Replacement {
     }
   }
 
+  /** Also asks the successor once the old member is removed, because that may have been the only endpoint. */
+  async #listMembers(): Promise<MemberListResponse> {
+    const session = this.#session;
+    const request = { linearizable: true, check_ID: this.#oldId };
+    const list = (client: Session["client"]): Promise<MemberListResponse> =>
+      client.cluster.memberList(request, session.bounded);
+    try {
+      return await askVoter(() => list(session.client));
+    } catch (error) {
+      if (!this.#hasRemoved || !isLostAnswer(error)) throw error;
+      const asked = this.#successorUrls.map((url) => onlyWith(session, url, list));
+      return await Promise.any(asked).catch(() => Promise.reject(error));
+    }
+  }
+
   async #next(): Promise<boolean> {
-    const { client, bounded } = this.#session;
-    const { members, is_unknown_ID } = await askVoter(() =>
-      client.cluster.memberList({ linearizable: true, check_ID: this.#oldId }, bounded),
-    );
+    const { members, is_unknown_ID } = await this.#listMembers();
     // Otherwise a mistyped ID would look like a member that an earlier run has removed.
     if (is_unknown_ID === true) {
       throw new ExitError(
@@ -169,9 +183,11 @@ class Replacement {
       );
     }
     if (successor !== undefined) this.#checkSuccessor(successor, old);
+    this.#successorUrls = successor?.clientURLs ?? [];
     if (successor?.name === "") {
       // The output of an interrupted run may be lost.
-      if (this.#isAddition && !this.#hasPrintedSettings) this.#printSettings(successor, members);
+      const knowsName = this.#isAddition || this.#name !== "";
+      if (knowsName && !this.#hasPrintedSettings) this.#printSettings(successor, members);
       await this.#wait("the new member has not started");
       return false;
     }
@@ -241,7 +257,11 @@ class Replacement {
   #printSettings({ ID }: Member, members: readonly Member[]): void {
     this.#say(`Member ${hexId(ID)} is added as a learner. Start it with an empty directory:`);
     const name = this.#name === "" ? hexId(ID) : this.#name;
-    this.#say(`\n${joinVariables(name, this.#urls, members)}`);
+    // Entries with one name describe one member, so the old member is listed under its ID.
+    const listed = members.map((each) =>
+      each.name === name ? { ...each, name: hexId(each.ID) } : each,
+    );
+    this.#say(`\n${joinVariables(name, this.#urls, listed)}`);
     this.#hasPrintedSettings = true;
   }
 

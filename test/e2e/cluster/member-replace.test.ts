@@ -66,4 +66,25 @@ long.describe("members that are added and replaced", () => {
     },
     TEST_MS,
   );
+
+  test(
+    "a member is replaced through itself by one with its name and the printed settings",
+    async () => {
+      const old = cluster.members.at(-1);
+      const successor = await cluster.make();
+      const id = BigInt((await old.status()).memberId).toString(16);
+      const args = ["member", "replace", id, `--peer-urls=${successor.advertisedPeerUrl}`];
+      const command = [...cairnCommand("ctl"), "--endpoints", old.endpoint, ...args];
+      const first = Bun.spawn([...command, "--wait=0s"], { stderr: "ignore" });
+      const settings = await new Response(first.stdout).text();
+      expect(settings).toContain(`ETCD_NAME="${old.name}"`);
+      const [, members] = /ETCD_INITIAL_CLUSTER="(.*)"/.exec(settings);
+      const flags = [`--name=${old.name}`, `--initial-cluster=${members}`];
+      successor.spawn([...cluster.flagsOf("existing"), ...flags]);
+      await cluster.waitHealthy([successor]);
+      expect(await control(old, ...args)).toEndWith(`Member ${id} is replaced\n`);
+      expect(await control(successor, "member", "list")).not.toContain(old.advertisedPeerUrl);
+    },
+    TEST_MS,
+  );
 });
