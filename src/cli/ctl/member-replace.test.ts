@@ -126,6 +126,46 @@ test("a second run prints the settings again, with a name for each member", asyn
   expect(stdout).toContain('ETCD_INITIAL_CLUSTER="1=http://old:2380,m1=http://new:2380"');
 });
 
+test("the name of a third member is refused before anything changes", async () => {
+  const members = [OLD, 2n].map((ID) => ({ ...member(ID, `http://m${ID}:2380`), name: `m${ID}` }));
+  const calls = new Set();
+  const fake = await FakeMember.start((name, _request, call) => {
+    calls.add(name);
+    call.answer({ member: members[0], members });
+  });
+  const args = ["member", "replace", "1", `--peer-urls=${URLS}`, "--name=m2", "--wait=0s"];
+  const { code, stderr } = await runOurs({ args }, fake.endpoint);
+  await fake.stop();
+  expect(stderr).toContain("is already named m2");
+  expect([code, ...calls]).toEqual([1, "MemberList"]);
+});
+
+test.each([
+  [7n, "Member 1 is replaced"],
+  [8n, "context deadline exceeded; run the same command again"],
+])(
+  "after the removal from cluster 7, the successor answers for cluster %p",
+  async (id, message) => {
+    const header = (cluster_id) => ({ cluster_id });
+    const successor = { ...member(3n, URLS[0]), name: "m1" };
+    const other = await FakeMember.start((_name, _request, call) =>
+      call.answer({ header: header(id), members: [successor], is_unknown_ID: id !== 7n }),
+    );
+    successor.clientURLs = [`http://${other.endpoint}`];
+    const members = [{ ...member(OLD, "http://old:2380"), name: "m1" }, successor];
+    let isRemoved = false;
+    const fake = await FakeMember.start((name, _request, call) => {
+      if (isRemoved) call.finish(GrpcCode.DeadlineExceeded, "context deadline exceeded");
+      else call.answer({ header: header(7n), members });
+      isRemoved ||= name === "MemberRemove";
+    });
+    const args = ["member", "replace", "1", `--peer-urls=${URLS}`, "--wait=0s"];
+    const { stdout, stderr } = await runOurs({ args }, fake.endpoint);
+    await Promise.all([fake.stop(), other.stop()]);
+    expect(stdout + stderr).toContain(message);
+  },
+);
+
 const ADD = ["member", "add", "new", `--peer-urls=${URLS}`];
 
 test.each([

@@ -110,6 +110,7 @@ class Replacement {
   /** The member that this run has added, and the one that it has seen as a learner. */
   #addedId = NO_MEMBER;
   #learnerId = NO_MEMBER;
+  #clusterId: bigint | undefined;
   #successorUrls: readonly string[] = [];
   #lastReason = "";
   #hasRemovedFirst = false;
@@ -154,11 +155,16 @@ class Replacement {
     const list = (client: Session["client"]): Promise<MemberListResponse> =>
       client.cluster.memberList(request, session.bounded);
     try {
-      return await askVoter(() => list(session.client));
+      const response = await askVoter(() => list(session.client));
+      this.#clusterId = response.header?.cluster_id;
+      return response;
     } catch (error) {
       if (!this.#hasRemoved || !isLostAnswer(error)) throw error;
       const asked = this.#successorUrls.map((url) => onlyWith(session, url, list));
-      return await Promise.any(asked).catch(() => Promise.reject(error));
+      const response = await Promise.any(asked).catch(() => null);
+      // An advertised URL such as localhost may lead to another cluster from here.
+      if (response === null || response.header?.cluster_id !== this.#clusterId) throw error;
+      return response;
     }
   }
 
@@ -175,7 +181,8 @@ class Replacement {
     if (this.#name === "") this.#name = old?.name ?? "";
     const successor = successorOf(members, this.#oldId, this.#urls);
     const namesake = members.find((member) => member !== successor && member.name === this.#name);
-    if (this.#isAddition && this.#name !== "" && namesake !== undefined) {
+    const takesNewName = this.#isAddition || (successor === undefined && this.#name !== old?.name);
+    if (takesNewName && this.#name !== "" && namesake !== undefined) {
       throw new ExitError(
         ExitCode.error,
         `member ${hexId(namesake.ID)} (${namesake.peerURLs.join(",")}) is already named ` +
@@ -259,7 +266,7 @@ class Replacement {
     const name = this.#name === "" ? hexId(ID) : this.#name;
     // Entries with one name describe one member, so the old member is listed under its ID.
     const listed = members.map((each) =>
-      each.name === name ? { ...each, name: hexId(each.ID) } : each,
+      each.ID === this.#oldId && each.name === name ? { ...each, name: hexId(each.ID) } : each,
     );
     this.#say(`\n${joinVariables(name, this.#urls, listed)}`);
     this.#hasPrintedSettings = true;
