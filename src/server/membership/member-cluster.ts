@@ -111,12 +111,8 @@ export class MemberCluster implements ClusterService {
   memberAdd(request: MemberAddRequest, call: UnaryCall<MemberAddResponseInit>): void {
     const peerUrls = readUrls(request.peerURLs);
     if (peerUrls === null) call.fail(errMemberBadURLs);
-    else this.#afterCatchingUp(call, () => this.#add(peerUrls, request.isLearner, call));
-  }
-
-  /** The strict checks need the changes that other members have already acknowledged. */
-  #afterCatchingUp(call: UnaryCall<never>, judge: () => void): void {
-    this.#parts.reads.waitBriefly((error) => (error ? call.fail(error) : judge()));
+    // The strict checks need the changes that other members have already acknowledged.
+    else this.#parts.reads.waitBriefly(call, () => this.#add(peerUrls, request.isLearner, call));
   }
 
   #add(peerUrls: string[], isLearner: boolean, call: UnaryCall<MemberAddResponseInit>): void {
@@ -150,7 +146,7 @@ export class MemberCluster implements ClusterService {
   }
 
   memberRemove({ ID }: MemberRemoveRequest, call: UnaryCall<MemberRemoveResponseInit>): void {
-    this.#afterCatchingUp(call, () => {
+    this.#parts.reads.waitBriefly(call, () => {
       const refusal = this.#parts.guard.refusalToRemove(ID);
       this.#change("remove", named(ID), refusal, call, (response) => call.succeed(response));
     });

@@ -108,17 +108,18 @@ export class Reads {
   }
 
   /**
-   * Waits for a current state on behalf of a request that must also be answered without a quorum. The waiter only gets
-   * an error if this member stops.
+   * Waits for a current state on behalf of a call that must also be answered without a quorum. The call only fails here
+   * if this member stops.
    */
-  waitBriefly(waiter: ReadWaiter): void {
+  waitBriefly(call: { fail(error: EtcdError): void }, proceed: () => void): void {
     const { node, clock } = this.#options;
     let isWaiting = true;
     const finish = (): void => {
       if (!isWaiting) return;
       isWaiting = false;
       timer.cancel();
-      waiter(this.#stopped ? this.#stopError() : null);
+      if (this.#stopped) call.fail(this.#stopError());
+      else proceed();
     };
     const timer = clock.setTimer(BRIEF_WAIT_MS, finish);
     if (node.raft.leader === 0n) finish();

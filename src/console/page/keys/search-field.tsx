@@ -28,12 +28,9 @@ export function SearchField({ fields }: { readonly fields: Fields }) {
       if (field.current === null) return;
       const text = nameOfText(field.current.value) || undefined;
       // Whatever the user has opened or chosen during the pause stays.
-      if (location.href !== href) goTo(addressOf("keys", { ...latest.current, find: text }), true);
-      else
-        goTo(
-          addressOf("keys", text ? { ...searchOf(fields), find: text } : {}),
-          find !== undefined,
-        );
+      const hasMoved = location.href !== href;
+      const kept = hasMoved ? latest.current : text ? searchOf(fields) : {};
+      goTo(addressOf("keys", { ...kept, find: text }), hasMoved || find !== undefined);
     }, PAUSE_MS);
   };
   const onKeyDown = (event: KeyboardEvent) => {
