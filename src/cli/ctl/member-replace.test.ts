@@ -140,6 +140,34 @@ test("the name of a third member is refused before anything changes", async () =
   expect([code, ...calls]).toEqual([1, "MemberList"]);
 });
 
+test("the name of a third member is also refused for a learner that has not started", async () => {
+  const named = [OLD, 2n].map((ID) => ({ ...member(ID, `http://m${ID}:2380`), name: `m${ID}` }));
+  const members = [...named, member(3n, URLS[0], true)];
+  const fake = await FakeMember.start((_name, _request, call) => call.answer({ members }));
+  const args = ["member", "replace", "1", `--peer-urls=${URLS}`, "--name=m2", "--wait=0s"];
+  const { stdout, stderr } = await runOurs({ args }, fake.endpoint);
+  await fake.stop();
+  expect([stdout, stderr]).toEqual(["", expect.stringContaining("is already named m2")]);
+});
+
+test.each([
+  ["m2", "http://old:2380", ["--name=m1"], `1=http://old:2380,m1=${URLS},m2=http://other:2380`],
+  ["m1", "http://old:2380", [], `1=http://old:2380,2=http://other:2380,m1=${URLS}`],
+  ["m1", URLS[0], [], `2=http://other:2380,m1=${URLS}`],
+])("beside %s, m1 at %s passes on its name with %j", async (otherName, url, flags, listed) => {
+  const other = { ...member(2n, "http://other:2380"), name: otherName };
+  let members = [other, { ...member(OLD, url), name: "m1" }];
+  const fake = await FakeMember.start((name, _request, call) => {
+    if (name === "MemberRemove") members = [other];
+    if (name === "MemberAdd") members = [...members, member(3n, URLS[0], true)];
+    call.answer({ member: members.at(-1), members });
+  });
+  const args = ["member", "replace", "1", `--peer-urls=${URLS}`, "--wait=0s", ...flags];
+  const { stdout } = await runOurs({ args }, fake.endpoint);
+  await fake.stop();
+  expect(stdout).toContain(`ETCD_INITIAL_CLUSTER="${listed}"`);
+});
+
 test.each([
   [7n, "Member 1 is replaced"],
   [8n, "context deadline exceeded; run the same command again"],

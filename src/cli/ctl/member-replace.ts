@@ -106,6 +106,7 @@ class Replacement {
   readonly #isAddition: boolean;
   readonly #urls: readonly string[];
   readonly #endMs: number;
+  readonly #givenName: string;
   #name: string;
   /** The member that this run has added, and the one that it has seen as a learner. */
   #addedId = NO_MEMBER;
@@ -128,6 +129,7 @@ class Replacement {
     this.#oldId = oldId ?? NO_MEMBER;
     this.#isAddition = oldId === null;
     this.#urls = urls;
+    this.#givenName = name;
     this.#name = name;
     this.#endMs = endMs;
   }
@@ -180,9 +182,11 @@ class Replacement {
     const old = members.find((member) => member.ID === this.#oldId);
     if (this.#name === "") this.#name = old?.name ?? "";
     const successor = successorOf(members, this.#oldId, this.#urls);
-    const namesake = members.find((member) => member !== successor && member.name === this.#name);
-    const takesNewName = this.#isAddition || (successor === undefined && this.#name !== old?.name);
-    if (takesNewName && this.#name !== "" && namesake !== undefined) {
+    const namesake = members.find(
+      (member) => member !== successor && member !== old && member.name === this.#givenName,
+    );
+    const mayRefuseName = this.#isAddition || !successor?.name;
+    if (mayRefuseName && this.#givenName !== "" && namesake !== undefined) {
       throw new ExitError(
         ExitCode.error,
         `member ${hexId(namesake.ID)} (${namesake.peerURLs.join(",")}) is already named ` +
@@ -264,9 +268,9 @@ class Replacement {
   #printSettings({ ID }: Member, members: readonly Member[]): void {
     this.#say(`Member ${hexId(ID)} is added as a learner. Start it with an empty directory:`);
     const name = this.#name === "" ? hexId(ID) : this.#name;
-    // Entries with one name describe one member, so the old member is listed under its ID.
+    // Entries with one name describe one member, so any other member with this name is listed under its ID.
     const listed = members.map((each) =>
-      each.ID === this.#oldId && each.name === name ? { ...each, name: hexId(each.ID) } : each,
+      each.name === name ? { ...each, name: hexId(each.ID) } : each,
     );
     this.#say(`\n${joinVariables(name, this.#urls, listed)}`);
     this.#hasPrintedSettings = true;
