@@ -1,5 +1,6 @@
 /** Sizes of the archive's buffers, which are smaller if the member has little memory. */
 import type { RestoreMemory } from "../../io/index.ts";
+import type { ObjectTools } from "./envelope.ts";
 
 const MIB = 1024 * 1024;
 /** Memory limit from which on the buffers have their full sizes. */
@@ -40,6 +41,14 @@ export function bufferSizes(limitBytes: number = Number.POSITIVE_INFINITY): Buff
     batchBytes: Math.min(64 * MIB, memoryLimitBytes / 128),
     pageCacheBytes: Math.floor(Math.min(256 * MIB, (memoryLimitBytes / 16) * part)),
   };
+}
+
+/**
+ * Returns how many bytes the maintenance of a running member may download at once. The sizes above are no such bound,
+ * because the store may fill the memory, and a process with more memory may have written the objects.
+ */
+export function maintenanceWindow({ roomBytes }: ObjectTools): number {
+  return (roomBytes?.() ?? Number.POSITIVE_INFINITY) / DOWNLOAD_COPIES;
 }
 
 /** Returns how many bytes a restore may download at once, if it still has to store `totalBytes`. */

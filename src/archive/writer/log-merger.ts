@@ -2,6 +2,7 @@
 import { paced } from "../../io/index.ts";
 import type { ArchiveFiles } from "../format/archive-files.ts";
 import { isDamage, MissingObject } from "../format/archive-problem.ts";
+import { maintenanceWindow } from "../format/buffer-sizes.ts";
 import { type Listing, type LogFile, mergedName } from "../format/names.ts";
 import { concatSteps } from "../format/slices.ts";
 import { mergeable } from "../retention/retention.ts";
@@ -92,10 +93,12 @@ export class LogMerger {
 
   /** The files before the boundary cannot become more, so any two of them are merged. */
   #next(files: readonly LogFile[], countMin: number): LogFile[] {
+    // A merge holds its files twice, once as they were downloaded and once joined.
+    const bytesMax = Math.min(this.#bytesMax, maintenanceWindow(this.#archive.tools) / 2);
     const before = files.filter(({ last }) => last <= this.#boundary);
-    const closed = mergeable(before, 2, this.#bytesMax);
+    const closed = mergeable(before, 2, bytesMax);
     if (closed.length > 0) return closed;
-    return mergeable(files.slice(before.length), countMin, this.#bytesMax);
+    return mergeable(files.slice(before.length), countMin, bytesMax);
   }
 
   /** Forgets the files up to a log object, because a base follows it. */

@@ -69,6 +69,15 @@ test("a peak of the program leaves room for further writes, and ends without a t
   expect(fill()).toBe(container(512, 30).fill());
 });
 
+test.each([
+  [true, 16],
+  [false, 116],
+])("only a store of open (%p) has less room beside its program", (isOpened, roomMib) => {
+  const { guard, accepts } = container(256, 100, 100, isOpened);
+  accepts();
+  expect(guard.roomBytes()).toBe(roomMib * MIB);
+});
+
 test("the neighbors of a server do not limit it", () => {
   expect(container(512, 300, 0, false).fill()).toBeGreaterThan(350);
 });
