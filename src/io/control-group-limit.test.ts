@@ -74,6 +74,20 @@ test("the group with the least free memory counts, without the pages that the ke
   expect(groupWith({ "/proc/self/cgroup": "" })).toBeNull();
 });
 
+test.each([
+  [2, 154],
+  [100, 153],
+])("with version 1, %d MiB of kernel memory leave %d MiB free", (kernelMib, freeMib) => {
+  const MIB = 1024 * 1024;
+  const files = {
+    "/proc/self/cgroup": "4:memory:/\n",
+    "/sys/fs/cgroup/memory/memory.limit_in_bytes": `${256 * MIB}\n`,
+    "/sys/fs/cgroup/memory/memory.kmem.usage_in_bytes": `${kernelMib * MIB}\n`,
+    "/sys/fs/cgroup/memory/memory.stat": `total_rss ${100 * MIB}\n`,
+  };
+  expect(controlGroupMemory((path) => files[path] ?? "").freeBytes).toBe(freeMib * MIB);
+});
+
 test("version 1 reports the limit of a parent that the container cannot see", () => {
   const files = {
     "/proc/self/cgroup": "4:memory:/ecs/task/container\n",
