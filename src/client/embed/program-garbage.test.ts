@@ -81,3 +81,19 @@ test.each([[[6, 17]], [[20, 20]], [[40, 40]]])(
     expect(collectedAt).toEqual(readings);
   },
 );
+
+test("young garbage is collected before the shortage begins, at each measurement that collects nothing else", () => {
+  const calls = [];
+  let freeMib;
+  const note = garbageLimiter(
+    () => freeMib * MIB,
+    () => calls.push(["all", freeMib]),
+    () => calls.push(["young", freeMib]),
+  );
+  for (freeMib of [Infinity, 128, 127, 127, 20]) note(16 * MIB);
+  expect(calls).toEqual([
+    ["young", 127],
+    ["young", 127],
+    ["all", 20],
+  ]);
+});
