@@ -1,3 +1,4 @@
+import { byteSizeText } from "../../base/byte-size.ts";
 import { NewerFormat } from "../../base/newer-format.ts";
 import { type Clock, ObjectStoreError } from "../../io/index.ts";
 
@@ -26,6 +27,18 @@ export class UnsuitableStore extends ArchiveProblem {
   override name = "UnsuitableStore";
 }
 
+/** A running member lacks the memory to verify an object. That says nothing about the object. */
+export class MemoryShortage extends Error {
+  override name = "MemoryShortage";
+
+  constructor(objectBytes: number) {
+    super(
+      `there is not enough free memory to verify an object of ${byteSizeText(objectBytes)}; ` +
+        'raise the memory limit, or run "cairn archive prune" elsewhere',
+    );
+  }
+}
+
 export class AmbiguousTimeline extends ArchiveProblem {
   /** The message without its advice. */
   readonly summary: string;
@@ -42,7 +55,8 @@ export class AmbiguousTimeline extends ArchiveProblem {
 
 /** Returns whether an error comes from the archive or its store, rather than from a bug. */
 export function isArchiveError(error: unknown): error is Error {
-  return [ArchiveProblem, NewerFormat, ObjectStoreError].some((kind) => error instanceof kind);
+  const kinds = [ArchiveProblem, MemoryShortage, NewerFormat, ObjectStoreError];
+  return kinds.some((kind) => error instanceof kind);
 }
 
 /** Returns the result of the work, or an error message if the archive fails or takes too long. */

@@ -64,3 +64,17 @@ test("the archive's own work makes the member check its memory", () =>
     await run.write(member);
     expect(callers.join()).toContain("paced");
   }));
+
+test("a member without free memory merges nothing, and catches up when it has some", () =>
+  runOpened(async (run) => {
+    const member = await run.start();
+    const { memory } = member.member.parts;
+    const mergedAfterWrites = async (roomBytes) => {
+      memory.roomBytes = () => roomBytes;
+      for (let count = 0; count < 8; count++) await run.write(member);
+      return run.objects(/\/merged\//);
+    };
+    const before = await run.objects(/\/merged\//);
+    expect(await mergedAfterWrites(0)).toEqual(before);
+    expect(await mergedAfterWrites(64 << 20)).not.toEqual(before);
+  }));
