@@ -32,10 +32,8 @@ export class MemoryShortage extends Error {
   override name = "MemoryShortage";
 
   constructor(objectBytes: number) {
-    super(
-      `there is not enough free memory to verify an object of ${byteSizeText(objectBytes)}; ` +
-        'raise the memory limit, or run "cairn archive prune" elsewhere',
-    );
+    const size = byteSizeText(objectBytes);
+    super(`there is not enough free memory to verify an object of ${size}; raise the memory limit`);
   }
 }
 

@@ -1,5 +1,7 @@
 import { expect, test } from "bun:test";
 import { FaultDisk } from "../../io/testing/fault-disk.ts";
+import { ArchiveFiles } from "../format/archive-files.ts";
+import { MemoryShortage } from "../format/archive-problem.ts";
 import { removeImage } from "../retention/images.ts";
 import { pruneTimelines } from "../retention/prune-archive.ts";
 import { ArchiveFixture } from "../testing/archive-fixture.ts";
@@ -10,7 +12,7 @@ import { endOfTimeline } from "../timeline/timeline-end.ts";
 import { storeImage } from "../writer/store-image.ts";
 import { PageCheck } from "./page-check.ts";
 import { restoreDatabase } from "./restore-database.ts";
-import { verifyTimeline } from "./verify.ts";
+import { findCorruption, verifyTimeline } from "./verify.ts";
 
 const DAY_MS = 86_400_000;
 
@@ -60,6 +62,18 @@ test("a replay loads the image at its entry, and earlier states stay restorable"
   expect(await keysAt({ kind: "revision", revision: 1_000_000_004 })).toEqual(["restored"]);
   expect(await keysAt({ kind: "newest" })).toEqual(["after", "restored"]);
   expect(await verify()).toEqual([]);
+});
+
+test("a member does not read the parts of an image if its memory has run out", async () => {
+  const { clock, store, log, cluster } = await restoredCluster();
+  let roomBytes = Infinity;
+  const read = store.read.bind(store);
+  store.read = (name) => {
+    if (name.startsWith("images/")) roomBytes = 0;
+    return read(name);
+  };
+  const files = new ArchiveFiles(store, { ...log.files.tools, roomBytes: () => roomBytes }, clock);
+  await expect(findCorruption(files, cluster.timeline)).rejects.toThrow(MemoryShortage);
 });
 
 test("a missing image is reported, and only affects the states after it", async () => {

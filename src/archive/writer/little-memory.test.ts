@@ -56,11 +56,24 @@ test("log objects stay until there is memory to verify the file that replaces th
   await log.advance(2 * AUDIT_MS);
   expect(Math.max(...readBytes)).toBeWithin(1, largestBytes);
   expect(sizesIn("/log/")).toHaveLength(count);
+  expect(log.logger.messages().join()).not.toContain("corrupt");
   memory.windowBytes = largestBytes;
   await log.advance(AUDIT_MS);
   expect(sizesIn("/log/").length).toBeLessThan(20);
   memory.windowBytes = Infinity;
   expect(await fixture.archived()).toBe(log.entries.length);
+});
+
+test("a failed restore test that cannot be examined is not taken for corruption", async () => {
+  const { fixture, log, memory, sizesIn } = setup();
+  const restoreCopy = () => Promise.reject(new Error("out of memory"));
+  const member = Object.assign(new ArchivingMember(log, null, { restoreCopy }), {
+    isLeading: true,
+  });
+  memory.windowBytes = 100;
+  await writeObjects(fixture, member, 70);
+  expect(log.logger.messages()).toContain("failed to run the restore test");
+  expect(sizesIn("/base/")).toHaveLength(1);
 });
 
 /** Returns a cluster whose database has three parts of half a MiB, and a pruner for it. */
@@ -111,6 +124,15 @@ test("an expired timeline stays until there is memory for the log of its success
   expect(await files.timelines()).toHaveLength(2);
   expect((await prune(2 * PART_BYTES)).isStalled).toBe(false);
   expect(await files.timelines()).toHaveLength(1);
+});
+
+test("a corrupt base is found although the log after it does not fit", async () => {
+  const { files, store, memory, cluster, writeLargeObject } = await setupCluster();
+  await writeLargeObject();
+  const [name, bytes] = [...store.objects].find(([each]) => each.includes("/part/"));
+  store.objects.set(name, bytes.slice(0, -1));
+  memory.windowBytes = PART_BYTES;
+  expect(await findCorruption(files, cluster.timeline)).toContain("is truncated");
 });
 
 test("a large log object keeps only the redundant bases of its own hour", async () => {

@@ -78,6 +78,14 @@ test.each([
   expect(guard.roomBytes()).toBe(roomMib * MIB);
 });
 
+test("a member that is far from its limit counts its garbage as used", () => {
+  const memory = { residentBytes: () => 100 * MIB, collect: expect.unreachable };
+  const [clock, logger] = [new SimClock(), new RecordingLogger()];
+  const guard = new MemoryGuard({ limitBytes: 256 * MIB, memory, clock, logger });
+  guard.note();
+  expect(guard.roomBytes()).toBe(156 * MIB);
+});
+
 test("the neighbors of a server do not limit it", () => {
   expect(container(512, 300, 0, false).fill()).toBeGreaterThan(350);
 });
