@@ -434,6 +434,25 @@ const MUTANTS: readonly [name: string, finder: Mode | NamedTest, ...edits: Edit[
     edit("archive/writer/standby.ts", "!end.isComplete", "false"),
   ],
   [
+    "an empty member replaces a running owner without --archive-sync",
+    "backup",
+    edit("member/archive/restore-member.ts", " || owner.awaitEnd(latest)", " || undefined"),
+  ],
+  [
+    "an idle owner without --archive-sync does not respond to a start",
+    testIn("takeover", "an empty member does not replace an idle owner"),
+    edit("archive/writer/archiver.ts", "position.isComplete && takeDemand", "takeDemand"),
+  ],
+  [
+    "a start asks the owner only before its first attempt",
+    testIn("takeover", "an owner that responds just before the takeover is not replaced"),
+    edit(
+      "archive/writer/owner-check.ts",
+      "known.number <= this.#clearedNumber",
+      "this.#clearedNumber >= 0",
+    ),
+  ],
+  [
     "a standby returns without clients",
     testIn("standby", "a replaced instance without clients does not return"),
     edit("member/archive/stand-by.ts", "!takeDemand()", "false"),

@@ -10,7 +10,13 @@ import type { Deployment, Ending, Instance } from "./instance.ts";
 import { Ledger, type Write } from "./ledger.ts";
 import { checkLongStop } from "./long-stop.ts";
 import type { Action, Profile } from "./profile.ts";
-import { checkProgress, checkStart, TAKEOVER_MS_MAX } from "./progress-checks.ts";
+import {
+  ASKING_MS_MAX,
+  checkOwnerKept,
+  checkProgress,
+  checkStart,
+  TAKEOVER_MS_MAX,
+} from "./progress-checks.ts";
 import { isAmbiguous, Rejections } from "./rejections.ts";
 import { RestoreChecks, restore, restoredDisk } from "./restores.ts";
 import { checkRewind, drawRewind } from "./rewind.ts";
@@ -233,8 +239,14 @@ export class Operator {
       this.#stage.announce("third instance");
       started.push(fleet.start(random.chance(0.5) ? disk : null));
     }
-    await this.#stage.within(TAKEOVER_MS_MAX + 1, Promise.all(started.map(({ ready }) => ready)));
+    const isAsked = this.#profile.mode === "backup";
+    if (isAsked && action === "deploy") await this.#maybeEvict(old);
+    const limitMs = TAKEOVER_MS_MAX + (isAsked ? ASKING_MS_MAX : 0) + 1;
+    await this.#stage.within(limitMs, Promise.all(started.map(({ ready }) => ready)));
     await this.#wait(0, 5000);
+    if (isAsked && action === "deploy" && hasSoleOwner && started.length === 1) {
+      checkOwnerKept(this.#stage, old, started[0]!);
+    }
     if (action === "deploy" && hasSoleOwner && started.length === 1 && started[0]!.isReplaced) {
       this.#stage.report("takeover-lost", `${started[0]!.name} was replaced by its predecessor`);
     }
@@ -244,6 +256,16 @@ export class Operator {
     const others = fleet.running.filter((each) => each !== kept);
     if (random.chance(0.5)) await Promise.all(others.map((each) => this.#stop([each])));
     for (const instance of others) instance.kill();
+  }
+
+  /** Lets an owner run on, or stops or kills it while its replacement asks whether it runs. */
+  async #maybeEvict(owner: Instance): Promise<void> {
+    const fate = this.#random.pick(["keep", "stop", "kill"] as const);
+    if (fate === "keep") return;
+    await this.#wait(0, 20_000);
+    this.#stage.announce("evict the owner", fate);
+    if (fate === "stop") await this.#terminate(owner);
+    else owner.kill();
   }
 
   /** Stops, kills or freezes the successors of a replaced instance in memory, whose clients keep trying. */
