@@ -19,10 +19,11 @@ import {
 } from "../../self-managed/index.ts";
 import { CLUSTER_SIZE, hexId, type Membership } from "../../state/cluster/index.ts";
 import { CommandKind, encodeMembershipEntry } from "../../state/machine/index.ts";
-import type { HandOverParts } from "../replication/hand-over.ts";
+import { type HandOverParts, isResponding } from "../replication/hand-over.ts";
 import type { Reads } from "../replication/reads.ts";
 import type { PeerRequests } from "../requests/peer-requests.ts";
 import type { Proposer } from "../requests/proposer.ts";
+import type { ReconfigurationGuard } from "./reconfiguration-guard.ts";
 
 const PROBE_REQUEST = "self-managed-probe";
 const PROBE_RESPONSE = z.object({ appliedIndex: z.number(), isStopping: z.boolean() });
@@ -49,6 +50,7 @@ const READ_BYTES = 1 << 20;
 
 export interface ClusterManagerParts extends HandOverParts {
   readonly membership: Membership;
+  readonly guard: Pick<ReconfigurationGuard, "keepsQuorum">;
   readonly proposer: Pick<Proposer, "proposeAsLeader">;
   readonly reads: Pick<Reads, "wait">;
   readonly peerRequests: PeerRequests;
@@ -300,7 +302,7 @@ export class ClusterManager {
   }
 
   #carryOut(change: Change): void {
-    const { node, membership, proposer, logger, wake } = this.#parts;
+    const { node, membership, guard, proposer, logger, wake } = this.#parts;
     const { kind, activity } = change;
     if (activity !== this.#activity) {
       const fields = "member" in change ? { "member-id": hexId(change.member.id) } : {};
@@ -317,6 +319,8 @@ export class ClusterManager {
       node.raft.transferLeadership(change.member.id);
     } else if (kind === "add-learner" || kind === "promote" || kind === "remove") {
       const { id, name, peerUrls } = change.member;
+      // A voter with a hung disk still answers the probes.
+      if (!guard.keepsQuorum(kind, id, (voter) => isResponding(this.#parts, voter))) return;
       const data = encodeMembershipEntry({
         change: kind,
         member: { id, name, peerUrls, clientUrls: [], isLearner: kind === "add-learner" },
