@@ -48,7 +48,7 @@ tls:
     # An issuer that fills in ca.crt, such as {name: my-ca, kind: ClusterIssuer}. If empty, the chart creates a CA.
     issuerRef: {}
     duration: 8760h
-    # Set this to upgrade from chart 0.3.0 with an issuerRef under Argo CD. Helm and Flux detect that case.
+    # Set this under Argo CD if chart 0.3.0 first installed the release with an issuerRef. Helm and Flux detect that case.
     keepCommonNames: false
   # Names of your own secrets, each with the keys tls.crt, tls.key and ca.crt.
   existing:

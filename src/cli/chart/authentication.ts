@@ -10,7 +10,7 @@ export async function enableAuthentication(hook: Hook): Promise<void> {
 }
 
 /** Gives the root role to the user in the chart's client certificate. */
-export async function addAdministrator({ release: { administrator }, ctl }: Hook): Promise<void> {
+async function addAdministrator({ release: { administrator }, ctl }: Hook): Promise<void> {
   if (administrator === undefined || administrator === "root") return;
   await ctl("user", "add", administrator, "--no-password", "--if-not-exists");
   await ctl("user", "grant-role", administrator, "root");

@@ -6,7 +6,7 @@ import { forbidBootstrap, requireArchived, requireArchiveFound } from "./last-co
 import { hasRevision, isEmpty, isReady, schedulingError } from "./member-pods.ts";
 import { type Hook, rejection } from "./release.ts";
 import { nextRolloutStep, type PodState } from "./rollout.ts";
-import { recordPassword, requireJoinSecret, stalePods, updateCertificates } from "./secrets.ts";
+import { recordPassword, stalePods, updateCertificates } from "./secrets.ts";
 
 const POLL_MS = 1000;
 const STALL_MS = 30_000;
@@ -19,7 +19,6 @@ export async function finish(hook: Hook): Promise<void> {
   await recordPassword(hook);
   const pods = await rollOut(hook);
   await forbidBootstrap(hook, pods);
-  if (await requireJoinSecret(hook, pods)) await rollOut(hook);
   if (paused) return;
   await hook.ctl("cluster", "resize", String(size), "--wait");
   await enableAuthentication(hook);

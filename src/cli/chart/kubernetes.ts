@@ -52,12 +52,15 @@ export interface Secret {
   readonly data?: Readonly<Record<string, string>>;
 }
 
+export interface PodTemplate extends Pick<Pod, "spec"> {
+  readonly metadata: Pick<Metadata, "labels">;
+}
+
 interface StatefulSet {
   readonly metadata: Metadata;
   readonly spec: {
     readonly replicas: number;
-    readonly template: Pick<Pod, "spec">;
-    readonly updateStrategy: { readonly rollingUpdate?: object };
+    readonly template: PodTemplate;
   };
   readonly status: { readonly observedGeneration?: number; readonly updateRevision?: string };
 }
@@ -115,13 +118,8 @@ export class Kubernetes {
   }
 
   /** Applies a JSON merge patch, in which null removes a field. */
-  async patch(
-    kind: keyof Resources,
-    name: string,
-    body: object,
-    fieldManager = "cairn",
-  ): Promise<void> {
-    await this.#call("PATCH", kind, `/${name}?fieldManager=${fieldManager}`, body);
+  async patch(kind: keyof Resources, name: string, body: object): Promise<void> {
+    await this.#call("PATCH", kind, `/${name}?fieldManager=cairn`, body);
   }
 
   /** Tries a merge patch without storing the result. Resolves to false if the object exists and would be invalid. */

@@ -2,7 +2,7 @@ import { expect, test } from "bun:test";
 import { X509Certificate } from "node:crypto";
 import { SimClock } from "../../io/testing/sim-clock.ts";
 import { prepare } from "./prepare.ts";
-import { recordPassword, requireJoinSecret, stalePods, updateCertificates } from "./secrets.ts";
+import { recordPassword, stalePods, updateCertificates } from "./secrets.ts";
 
 const SERVER = {
   secret: "a-server-tls",
@@ -16,7 +16,7 @@ const SERVER = {
 function hookOf(release, commands = []) {
   const secrets = new Map();
   const calls = [];
-  const labels = { "app.kubernetes.io/name": "cairn" };
+  const labels = { "app.kubernetes.io/name": "cairn", "cairn/cluster": "a" };
   const kubernetes = {
     pods: async () =>
       commands.map((command, at) => ({
@@ -63,18 +63,21 @@ test("a certificate is issued again only when its names change, and by the same 
   expect(second.verify(authority.publicKey)).toBe(true);
 });
 
-test("the join secret is optional only while members run without it", async () => {
-  const commands = [["--join-secret-file=/join/secret"]];
-  const hook = hookOf({ joinSecret: "a-join" }, commands);
+test("the join secret is generated once", async () => {
+  const hook = hookOf({ joinSecret: "a-join" }, [[]]);
   await prepare(hook);
   const secret = hook.read("a-join", "secret");
   expect(secret).toMatch(/^[0-9a-f]{64}$/);
-  commands.push([]);
   await prepare(hook);
-  await prepare(hook);
-  expect(hook.read("a-join", "secret")).toBe(`${secret} none`);
-  expect(await requireJoinSecret(hook, [])).toBe(true);
   expect(hook.read("a-join", "secret")).toBe(secret);
+});
+
+test("a release whose manifest has its certificates is not upgraded", async () => {
+  const hook = hookOf({ certificates: [SERVER] });
+  const template = { metadata: { labels: { "app.kubernetes.io/name": "cairn" } } };
+  hook.kubernetes.get = async () => ({ spec: { template } });
+  await expect(prepare(hook)).rejects.toThrow("upgrade it to chart 0.13.0 first");
+  expect(hook.secrets.size).toBe(0);
 });
 
 test("the cluster is resized beforehand only if pods are about to stop", async () => {
@@ -94,8 +97,8 @@ test("the data directory on a volume cannot change, even while the cluster is pa
   const command = ["--data-dir=/var/lib/etcd/data", "--data-dir=/var/lib/etcd/own/"];
   const release = { hasVolumes: true, dataDirectory: "/var/lib/etcd/data" };
   const [running, paused] = [[command], []].map((commands) => hookOf(release, commands));
-  const template = { spec: { containers: [{ command }] } };
-  paused.kubernetes.get = async () => ({ spec: { template, updateStrategy: {} } });
+  const template = { metadata: {}, spec: { containers: [{ command }] } };
+  paused.kubernetes.get = async () => ({ spec: { template } });
   for (const hook of [running, paused]) {
     await expect(prepare(hook)).rejects.toThrow("set --data-dir=/var/lib/etcd/own/ in extraArgs");
     await prepare({ ...hook, release: { ...hook.release, hasVolumes: false } });
@@ -105,10 +108,7 @@ test("the data directory on a volume cannot change, even while the cluster is pa
 });
 
 test("a peer name that the members would reject changes nothing", async () => {
-  const release = {
-    peer: { source: "certManager", commonName: "peer.a.apps" },
-    administrator: "root.a.apps",
-  };
+  const release = { peer: { source: "certManager", commonName: "peer.a.apps" } };
   const hook = hookOf(release, [["--peer-cert-allowed-cn=a-peer"]]);
   await expect(prepare(hook)).rejects.toThrow("keepCommonNames");
   hook.release.peer.source = "existing";
@@ -116,7 +116,6 @@ test("a peer name that the members would reject changes nothing", async () => {
   expect(hook.calls).toEqual([]);
   hook.release.peer.commonName = "a-peer";
   await prepare(hook);
-  expect(hook.calls.at(-1)).toBe("user grant-role root.a.apps root");
 });
 
 test("the peer certificate may change only if old and new members trust each other", async () => {

@@ -3,20 +3,24 @@
  * pauses without volumes.
  */
 import { posix } from "node:path";
-import { addAdministrator } from "./authentication.ts";
-import type { Pod } from "./kubernetes.ts";
+import type { Pod, PodTemplate } from "./kubernetes.ts";
 import { forbidBootstrap, requireArchived } from "./last-copy.ts";
 import { flagOf } from "./member-pods.ts";
 import { checkPeerTrust } from "./peer-trust.ts";
 import { CLUSTER_LABEL, type Hook, rejection } from "./release.ts";
 import { createSecrets } from "./secrets.ts";
 
+const NAME_LABEL = "app.kubernetes.io/name";
+
 export async function prepare(hook: Hook): Promise<void> {
   const { release, kubernetes } = hook;
   const pods = await kubernetes.pods(release.name);
   const members = pods.filter(isMember);
+  // A paused cluster has no pods, and one whose volumes are being grown has no StatefulSet.
+  const installed =
+    members[0] ?? (await kubernetes.get("statefulsets", release.name))?.spec.template;
+  if (installed !== undefined) checkInstalled(hook, installed);
   await checkClaims(hook);
-  if (release.hasVolumes) await checkDataDirectory(hook, members);
   await checkPeerTrust(hook, members);
   if (release.paused && !release.hasVolumes) await requireArchived(hook, members);
   await forbidBootstrap(hook, members);
@@ -24,18 +28,16 @@ export async function prepare(hook: Hook): Promise<void> {
   if (pods.slice(release.size).some(isMember)) {
     await hook.ctl("cluster", "resize", String(release.size), "--wait-for-removal");
   }
-  const hasOldMembers = members.some((pod) => flagOf(pod, "join-secret-file") === undefined);
-  await createSecrets(hook, hasOldMembers);
-  await convertOldRelease(hook, members);
+  await createSecrets(hook);
 }
 
 /** The pods of Bitnami's chart have the same names, but not these labels. */
 function isMember(pod: Pod | null): pod is Pod {
   if (pod === null || pod.metadata.deletionTimestamp !== undefined) return false;
-  return pod.metadata.labels?.["app.kubernetes.io/name"] === "cairn";
+  return pod.metadata.labels?.[NAME_LABEL] === "cairn";
 }
 
-/** The templates also make this check and the next one, but neither in a rollback nor under Argo CD. */
+/** The templates also check the claims and the data directory, but neither in a rollback nor under Argo CD. */
 async function checkClaims({ release, kubernetes }: Hook): Promise<void> {
   const spec = { volumeClaimTemplates: release.claims };
   if (await kubernetes.allowsPatch("statefulsets", release.name, { spec })) return;
@@ -45,32 +47,17 @@ async function checkClaims({ release, kubernetes }: Hook): Promise<void> {
   );
 }
 
-async function checkDataDirectory({ release, kubernetes }: Hook, members: Pod[]): Promise<void> {
-  // A paused cluster has no pods, and one whose volumes are being grown has no StatefulSet.
-  const installed =
-    members[0] ?? (await kubernetes.get("statefulsets", release.name))?.spec.template;
-  const directory = installed && flagOf(installed, "data-dir");
+function checkInstalled({ release }: Hook, installed: PodTemplate): void {
+  const { labels } = installed.metadata;
+  if (labels?.[NAME_LABEL] === "cairn" && labels[CLUSTER_LABEL] === undefined) {
+    throw rejection(
+      "this release comes from chart 0.3.0, and Helm would delete its certificates: upgrade it to chart 0.13.0 first",
+    );
+  }
+  const directory = release.hasVolumes ? flagOf(installed, "data-dir") : undefined;
   if (directory === undefined || posix.resolve(directory) === release.dataDirectory) return;
   throw rejection(
     "the data directory cannot be changed, because the members would start without their data: " +
       `set --data-dir=${directory} in extraArgs`,
   );
-}
-
-/** Makes the changes to a release of chart 0.3.0 that applying the new manifests cannot make. */
-async function convertOldRelease(hook: Hook, members: Pod[]): Promise<void> {
-  const { release, kubernetes } = hook;
-  const old = members.filter(({ metadata }) => metadata.labels?.[CLUSTER_LABEL] === undefined);
-  // Clients are about to get a certificate with this name. If the cluster is down, the other hook adds the user.
-  if (old.length > 0) await addAdministrator(hook).catch((error: Error) => hook.log(error.message));
-  // The services of a subchart are about to select this label.
-  const labels = { [CLUSTER_LABEL]: release.name };
-  for (const { metadata } of old) {
-    await kubernetes.patch("pods", metadata.name, { metadata: { labels } });
-  }
-  // Kubernetes has filled in this field, server-side apply cannot remove it, and OnDelete does not allow it.
-  const statefulSet = await kubernetes.get("statefulsets", release.name);
-  if (statefulSet?.spec.updateStrategy.rollingUpdate === undefined) return;
-  const spec = { updateStrategy: { rollingUpdate: null } };
-  await kubernetes.patch("statefulsets", release.name, { spec });
 }

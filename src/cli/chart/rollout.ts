@@ -39,8 +39,6 @@ export function nextRolloutStep(rollout: Rollout): RolloutStep {
     (ordinal) => pods[ordinal]?.isOutdated && pods[ordinal].health !== "terminating",
   );
   if (down.length === 0) {
-    // A rollback to chart 0.3.0 brings back the rolling update, which goes downwards and waits at a pod that is down.
-    // By going upwards, a stalled rollout leaves it no pod to replace above that one.
     return outdated.length === 0 ? { kind: "done" } : { kind: "evict", ordinal: outdated[0]! };
   }
   const hasQuorum = down.length < replicas / 2;

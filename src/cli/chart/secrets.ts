@@ -19,26 +19,16 @@ const TLS = "kubernetes.io/tls";
 const DNS_NAMES = "cairn/dns-names";
 /** UIDs of the pods that were started before a secret changed, and that read it only when they start. */
 const STALE_PODS = "cairn/stale-pods";
-const OR_NONE = " none";
-/** Chart 0.3.0 had the secrets in its manifests, so Argo CD would otherwise delete them. */
-const KEEP = {
-  "argocd.argoproj.io/sync-options": "Prune=false",
-  "argocd.argoproj.io/compare-options": "IgnoreExtraneous",
-};
 
 type Data = Readonly<Record<string, string>>;
 
-/** Creates the secrets that are missing. `hasOldMembers` is true if members are running without a join secret. */
-export async function createSecrets(hook: Hook, hasOldMembers: boolean): Promise<void> {
+/** Creates the secrets that are missing. */
+export async function createSecrets(hook: Hook): Promise<void> {
   const { name, certificates, joinSecret, digestSecret } = hook.release;
   if (digestSecret !== undefined) await ensure(hook, digestSecret, "Opaque", {});
   if (joinSecret !== undefined) {
     const fresh = { secret: btoa(randomBytes(32).toString("hex")) };
-    const secret = atob((await ensure(hook, joinSecret, "Opaque", fresh)).secret ?? "");
-    if (hasOldMembers && !secret.endsWith(OR_NONE)) {
-      const data = { secret: btoa(secret + OR_NONE) };
-      await hook.kubernetes.patch("secrets", joinSecret, { data });
-    }
+    await ensure(hook, joinSecret, "Opaque", fresh);
   }
   if (certificates.length === 0) return;
   const fresh = newPair(hook, `${name}-ca`, "authority", [], null);
@@ -58,23 +48,9 @@ export async function updateCertificates(hook: Hook): Promise<void> {
     const hasNames = (metadata.annotations?.[DNS_NAMES] ?? "") === annotations[DNS_NAMES];
     if (hasNames && data?.["ca.crt"] === authority["tls.crt"]) continue;
     const patch = { metadata: { annotations }, data: issue(hook, each, authority) };
-    // Old revisions of a release from chart 0.3.0 contain the secret. A rollback to them fails if another field manager
-    // has changed it.
-    await kubernetes.patch("secrets", each.secret, patch, "helm");
+    await kubernetes.patch("secrets", each.secret, patch);
     hook.log(`issued a new certificate in the secret ${each.secret}`);
   }
-}
-
-/** Stops admitting members without the join secret. Returns false if there was nothing to change. */
-export async function requireJoinSecret(hook: Hook, pods: readonly Pod[]): Promise<boolean> {
-  const { joinSecret } = hook.release;
-  if (joinSecret === undefined) return false;
-  const secret = atob((await read(hook, joinSecret)).data?.secret ?? "");
-  if (!secret.endsWith(OR_NONE)) return false;
-  const data = { secret: btoa(secret.slice(0, -OR_NONE.length)) };
-  await hook.kubernetes.patch("secrets", joinSecret, { metadata: markStale(pods), data });
-  hook.log("all members have the join secret, and must restart once more to require it");
-  return true;
 }
 
 /** Makes the pods stale if the root password has changed, because `etcdctl` in them has it in a variable. */
@@ -91,15 +67,12 @@ export async function recordPassword(hook: Hook): Promise<void> {
   });
 }
 
-/** Returns the UIDs of the pods that must restart to require the join secret, or to get the root password. */
+/** Returns the UIDs of the pods that must restart to get the root password. */
 export async function stalePods(hook: Hook): Promise<string[]> {
-  const names = [hook.release.joinSecret, hook.release.digestSecret].filter(
-    (name) => name !== undefined,
-  );
-  const secrets = await Promise.all(names.map((name) => read(hook, name)));
-  return secrets.flatMap(
-    ({ metadata }) => metadata.annotations?.[STALE_PODS]?.match(/[^,]+/g) ?? [],
-  );
+  const { digestSecret } = hook.release;
+  if (digestSecret === undefined) return [];
+  const { metadata } = await read(hook, digestSecret);
+  return metadata.annotations?.[STALE_PODS]?.match(/[^,]+/g) ?? [];
 }
 
 function markStale(pods: readonly (Pod | null)[]): { annotations: Data } {
@@ -125,10 +98,7 @@ async function ensure(
   annotations: Data = {},
 ): Promise<Data> {
   const existing = await kubernetes.get("secrets", name);
-  if (existing !== null) {
-    await kubernetes.patch("secrets", name, { metadata: { annotations: KEEP } });
-    return existing.data ?? {};
-  }
+  if (existing !== null) return existing.data ?? {};
   const metadata = { name, labels: { [CLUSTER_LABEL]: release.name }, annotations };
   await kubernetes.createSecret(name, { metadata, type, data });
   log(`created the secret ${name}`);

@@ -15,12 +15,13 @@ import {
 } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { PREVIOUS_VERSION } from "../../../src/base/version.ts";
 import { cairnCommand } from "../../support/cairn-command.ts";
 import { WAIT_MS } from "../../support/limits.ts";
 import { NO_METADATA_SERVICES } from "../../support/no-metadata-services.ts";
 import { referenceProgram } from "../../support/reference.ts";
 import { runProgram } from "../../support/run-program.ts";
-import { PREVIOUS, previousProgram } from "./previous-release.ts";
+import { previousProgram } from "./previous-release.ts";
 
 /** The arguments are the directories of the node and of the pod, and then the command. */
 const MOUNT = `mount --bind "$0/hosts" /etc/hosts && mount --bind /dev/null /etc/resolv.conf &&
@@ -267,6 +268,6 @@ function programOf(image, [program, ...words]) {
   const role = program === "cairn" ? words.shift() : { etcd: "server", etcdctl: "ctl" }[program];
   if (role === undefined) throw new Error(`the image has no ${program}`);
   const version = image.slice("cairn:v".length);
-  if (version in PREVIOUS) return [previousProgram(version), role, ...words];
+  if (version === PREVIOUS_VERSION) return [previousProgram(), role, ...words];
   return [...cairnCommand(role), ...words];
 }

@@ -2,7 +2,7 @@
 // scenario starts and ends without a release, and each of its steps builds on the one before.
 
 import assert from "node:assert/strict";
-import { CAIRN_VERSION } from "../../../src/base/version.ts";
+import { CAIRN_VERSION, PREVIOUS_VERSION } from "../../../src/base/version.ts";
 import { Pages } from "../../soak/engines/machines.ts";
 import { allCommandBlocks } from "../documents/command-blocks.ts";
 import { ENGINES } from "../documents/page-steps.ts";
@@ -237,9 +237,9 @@ function scenariosOf(cluster: Cluster) {
     },
   };
   const upgrade = {
-    async "a release of chart 0.3.0 is upgraded with its certificates, and rolled back"() {
+    async "a release of the previous chart is upgraded with its certificates, and rolled back"() {
       const values = "auth.rootPassword=secret,extraArgs={--data-dir=/var/lib/etcd/own}";
-      await shell(`helm install cairn 0.3.0/chart --set '${values}' --wait`);
+      await shell(`helm install cairn previous/chart --set '${values}' --wait`);
       await etcdctl("cairn-0", "put greeting hello");
       const before = [await memberIds(), await secrets()];
       await shell(`${FROM_PREVIOUS}; helm test cairn`);
@@ -248,34 +248,15 @@ function scenariosOf(cluster: Cluster) {
       assert.deepEqual([await memberIds(), await secrets()], before);
       await assert.rejects(shell(`${UPGRADE} --set-json 'extraArgs=[]'`), /etcd\/own in extraArgs/);
       await shell(`${UPGRADE} --set 'service.extraDnsNames={kv.example}'`);
-      assert.doesNotMatch(await shell("helm get manifest cairn"), /kubernetes.io\/tls/);
       assert.equal(await secrets(), before[1]);
-      await shell("helm rollback cairn 1 --wait; kubectl rollout status statefulset/cairn");
-      await expectVersion("0.3.0");
-      await expectCluster(3);
-      await shell(`${UNINSTALL}; ${DELETE_DATA}`);
-    },
-    async "a release without volumes and without peer TLS gets a join secret, and is rolled back"() {
-      await shell(`${installWithoutVolumes("upgrade", "0.3.0/chart")} --set tls.peers=false`);
-      await etcdctl("cairn-0", "put greeting hello");
-      await shell(`${UPGRADE} --timeout=9m; helm test cairn`);
-      await expectVersion(CAIRN_VERSION);
-      await expectCluster(3);
-      const secret = await shell("kubectl get secret cairn-join -o 'jsonpath={.data.secret}'");
-      assert.match(atob(secret), /^[0-9a-f]{64}$/);
-      await shell(`${UPGRADE} --set paused=true; helm rollback cairn 1 --no-hooks --wait`);
-      await expectVersion("0.3.0");
-      await expectCluster(3);
-    },
-    async "it is upgraded again, although the join secret already exists"() {
-      await shell(`${UPGRADE} --timeout=9m`);
-      await expectVersion(CAIRN_VERSION);
+      await shell("helm rollback cairn 1 --wait");
+      await expectVersion(PREVIOUS_VERSION);
       await expectCluster(3);
     },
   };
   const forced = {
-    async "a release of chart 0.4.0 is upgraded"() {
-      await shell(installWithoutVolumes("forced", "0.4.0/chart"));
+    async "a release of the previous chart without volumes is upgraded"() {
+      await shell(installWithoutVolumes("forced", "previous/chart"));
       await etcdctl("cairn-0", "put greeting hello");
       const before = await secrets();
       await shell(`${UPGRADE}; helm test cairn`);
@@ -287,19 +268,17 @@ function scenariosOf(cluster: Cluster) {
       await shell(`${UPGRADE} --set paused=true --force-replace --server-side=false`);
       await expectRejection(`${UPGRADE} --set paused=false ${OTHER_ARCHIVE}`, "finish");
     },
-    async "the release is rolled back to chart 0.4.0"() {
+    async "the release is rolled back to the previous chart"() {
       await shell("helm rollback cairn 1 --wait");
-      await expectVersion("0.4.0");
+      await expectVersion(PREVIOUS_VERSION);
       await expectCluster(3);
     },
   };
   const parent = {
-    async "two copies in a parent chart select only their own pods after an upgrade"() {
+    async "two copies in a parent chart select only their own pods"() {
       const values = "first.fullnameOverride=cairn,second.fullnameOverride=other,second.size=1";
-      await shell(`helm install cairn 0.3.0/parent --set ${values} --wait`);
+      await shell(`helm install cairn ./parent --set ${values} --wait`);
       await etcdctl("cairn-0", "put greeting hello");
-      await shell("helm upgrade cairn ./parent --reset-then-reuse-values --wait");
-      await expectVersion(CAIRN_VERSION);
       await expectCluster(3);
       assert.equal(await etcdctl("other-0", "get greeting"), "");
       await shell("kubectl wait pdb/cairn '--for=jsonpath={.status.expectedPods}=3'");

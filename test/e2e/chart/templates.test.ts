@@ -211,14 +211,6 @@ needs("helm").describe("with Helm", () =>
       expect(new Set(compared.map((each) => JSON.stringify(each))).size).toBe(4);
     });
 
-    test("supports the hooks of an image that is pinned to 0.4", () => {
-      const manifests = render({ ...DISKLESS, image: { tag: "v0.4.0" } });
-      expect(find(manifests, "Pod").spec.containers[0].command).toEqual(["cairn", "ctl", "doctor"]);
-      expect(find(manifests, "Role", "demo-cairn-finish").rules).toContainEqual(
-        expect.objectContaining({ resourceNames: ["demo-cairn-members"], verbs: ["patch"] }),
-      );
-    });
-
     test("counts a drained node when it spreads the members", () => {
       const { spec } = find(renderCase("defaults"), "StatefulSet").spec.template;
       expect(spec.topologySpreadConstraints[0]).toMatchObject({
@@ -357,7 +349,7 @@ needs("helm").describe("with Helm", () =>
         { affinity: { podAntiAffinity: { requiredDuringSchedulingIgnoredDuringExecution: [{}] } } },
         "topologyKey",
       ],
-      [{ image: { tag: "v0.3.0" } }, "0.4.0 or later"],
+      [{ image: { tag: "v0.12.0" } }, "0.13.0 or later"],
     ])("rejects %j", (values, message) => {
       expect(() => render(values)).toThrow(message);
     });

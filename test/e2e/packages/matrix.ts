@@ -7,7 +7,9 @@
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { PREVIOUS_VERSION } from "../../../src/base/version.ts";
 import { repositoryDirectory } from "../../support/reference.ts";
+import { PREVIOUS_RELEASE } from "../../support/releases.ts";
 import { pack, run } from "./commands.ts";
 import { compilers } from "./matrix-compilers.ts";
 import { installations } from "./matrix-installations.ts";
@@ -16,7 +18,7 @@ import { once } from "./matrix-project.ts";
 import { tracers } from "./matrix-tracers.ts";
 
 /** The tracers also run with the package of this release, to tell a regression from a change in a tool. */
-const PREVIOUS = { version: "0.12.0", commit: "fe87469" };
+const PREVIOUS = { version: PREVIOUS_VERSION, commit: PREVIOUS_RELEASE };
 
 const work = mkdtempSync(join(tmpdir(), "cairn-matrix-"));
 const packed = once(() => pack(join(work, "packed")));

@@ -5,7 +5,7 @@
 import { chmodSync, cpSync, mkdirSync, readdirSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { parseArgs } from "node:util";
-import { PREVIOUS, writeOtherCharts } from "../../e2e/chart/previous-release.ts";
+import { writeOtherCharts } from "../../e2e/chart/previous-release.ts";
 import { runScenarios, STORAGE_CLASS } from "../../e2e/chart/scenarios.ts";
 import { repositoryDirectory } from "../../support/reference.ts";
 import { etcdTag, nodes, programs, shared, startKubernetes, stopKubernetes } from "./nodes.ts";
@@ -49,12 +49,11 @@ try {
   startKubernetes();
   replaceVolumes();
   for (const name of ["archive", "other"]) sharedDirectory(name);
-  const versions = Object.keys(PREVIOUS);
-  for (const version of versions) writePreviousImage(version, join(shared, `${version}.tar`));
+  writePreviousImage(join(shared, "previous.tar"));
   const image = readdirSync(dirname(release)).find((name) => name.includes("-image-"))!;
   cpSync(join(dirname(release), image), join(shared, image));
   for (const node of nodes) {
-    for (const file of [...versions.map((version) => `${version}.tar`), image])
+    for (const file of ["previous.tar", image])
       node.do(`ctr -n k8s.io images import /shared/${file}`);
   }
   cpSync(join(programs, "helm"), control.path("usr/local/bin/helm"));

@@ -11,6 +11,7 @@ import { cpSync, readdirSync, realpathSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { parseArgs } from "node:util";
 import manifest from "../../../package.json" with { type: "json" };
+import { PREVIOUS_VERSION } from "../../../src/base/version.ts";
 import { allCommandBlocks } from "../../e2e/documents/command-blocks.ts";
 import { ENGINES } from "../../e2e/documents/page-steps.ts";
 import { stepOf } from "../../e2e/documents/steps.ts";
@@ -30,7 +31,6 @@ import {
 import { unpackedRelease, writePreviousImage } from "./release.ts";
 
 const DEPLOY = "deploy/README.md";
-const PREVIOUS = "0.4.0";
 const RELEASE = "/opt/release";
 const [first, second, third] = nodes as [Machine, Machine, Machine];
 const S3_VARIABLES = Object.entries({
@@ -169,12 +169,12 @@ function switchRelease(image: string, release: string): void {
   assert.equal(programOf(third), release);
 }
 
-/** The manual of 0.4.0 suggested the tag v3.7.1, which kubeadm takes for a later one than all of today's. */
+/** Installed clusters may have the tag v3.7.1, which kubeadm takes for a later one than the manual's tags. */
 function rollBackAndUpgrade(): void {
-  const load = page("tar -xzOf", { [manifest.version]: PREVIOUS }).replace(/.*\n/, "");
-  writePreviousImage(PREVIOUS, third.path(`opt/${/cairn-v\S+/.exec(load)![0]}`));
-  third.do(`${load}\n${load.replaceAll(`-cairn.${PREVIOUS}`, "")}`);
-  switchRelease("v3.7.1", PREVIOUS);
+  const load = page("tar -xzOf", { [manifest.version]: PREVIOUS_VERSION }).replace(/.*\n/, "");
+  writePreviousImage(third.path(`opt/${/cairn-v\S+/.exec(load)![0]}`));
+  third.do(`${load}\n${load.replaceAll(`-cairn.${PREVIOUS_VERSION}`, "")}`);
+  switchRelease("v3.7.1", PREVIOUS_VERSION);
   eventually(third, "kubectl -n kube-system get pod etcd-n3 -o yaml | grep 'etcd:v3.7.1$'");
   switchRelease(`v3.7.1-cairn.${manifest.version}`, manifest.version);
   expectCluster();

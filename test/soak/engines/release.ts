@@ -3,6 +3,7 @@ import { cpSync, mkdirSync, readdirSync, rmSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { installedCLibrary } from "../../../build/release/c-library.ts";
 import { buildImage, writeImageArchive } from "../../../build/release/oci-image.ts";
+import { PREVIOUS_VERSION } from "../../../src/base/version.ts";
 import { previousProgram } from "../../e2e/chart/previous-release.ts";
 import { repositoryDirectory } from "../../support/reference.ts";
 import { base, runOrThrow } from "./machines.ts";
@@ -29,11 +30,11 @@ export function unpackedRelease(given: string | undefined): string {
   return folder;
 }
 
-export function writePreviousImage(version: string, outfile: string): void {
-  const executable = previousProgram(version);
+export function writePreviousImage(outfile: string): void {
+  const executable = previousProgram();
   const architecture = process.arch === "x64" ? "amd64" : "arm64";
   const cLibrary = installedCLibrary(executable, architecture);
-  const common = { version, time: 0 };
+  const common = { version: PREVIOUS_VERSION, time: 0 };
   const image = buildImage({ executable, cLibrary, documents: {}, architecture, ...common });
   writeImageArchive([image], { ...common, outfile });
 }

@@ -20,9 +20,6 @@ The name leaves room for the suffixes of jobs and for the revision label of the 
 {{- define "cairn.peerScheme" -}}{{ ternary "https" "http" .Values.tls.peers }}{{- end -}}
 {{- define "cairn.hasAuth" -}}{{ if or .Values.auth.rootPassword .Values.auth.existingSecret }}true{{ end }}{{- end -}}
 
-{{/* Whether the image is pinned to release 0.4, which lacks some flags and has older hooks. */}}
-{{- define "cairn.hasOldImage" -}}{{ if regexMatch "^v?0\\.4\\." .Values.image.tag }}true{{ end }}{{- end -}}
-
 {{/* The argument of these two is a list of the context and the name of a pod. */}}
 {{- define "cairn.peerUrl" -}}
 {{ include "cairn.peerScheme" (first .) }}://{{ last . }}.{{ include "cairn.domain" (first .) }}:2380

@@ -12,9 +12,7 @@
 - --quota-backend-bytes={{ include "cairn.quotaBytes" . }}
 - --auto-compaction-retention={{ .Values.compactionRetention }}
 - --auto-disarm
-{{- if not (include "cairn.hasOldImage" .) }}
 - --compact-when-full
-{{- end }}
 {{- if .Values.tls.clients }}
 - --cert-file=/tls/server/tls.crt
 - --key-file=/tls/server/tls.key

@@ -36,14 +36,13 @@
 {{- $onPods := dict "apiGroups" (list "") "resources" (list "pods") "resourceNames" $pods }}
 {{- $onSet := dict "apiGroups" (list "apps") "resources" (list "statefulsets") "resourceNames" (list $name) }}
 {{- $change := dict "verbs" (list "get" "patch") }}
-{{- $prepare := list (merge dict $change $onPods) (merge dict $change $onSet) }}
+{{- $prepare := list (merge (dict "verbs" (list "get")) $onPods) (merge dict $change $onSet) }}
 {{- $evict := dict "resources" (list "pods/eviction") "verbs" (list "create") }}
 {{- $finish := list (merge (dict "verbs" (list "get" "delete")) $onPods) (merge $evict $onPods) }}
 {{- $finish = append $finish (merge (dict "verbs" (list "get")) $onSet) }}
 {{- if not .Values.persistence.enabled }}
   {{- $onMaps := dict "apiGroups" (list "") "resources" (list "configmaps") }}
   {{- $members := merge (dict "verbs" (list "get") "resourceNames" (list (printf "%s-members" $name))) $onMaps }}
-  {{- if include "cairn.hasOldImage" . }}{{ $_ := set $members "verbs" (list "patch") }}{{ end }}
   {{- /* Some clusters require the right to delete an object from those who change its owner. */}}
   {{- $guard := merge (dict "verbs" (list "patch" "create" "delete") "resourceNames" (list (printf "%s-forbid-bootstrap" $name))) $onMaps }}
   {{- $prepare = concat $prepare (list $members $guard) }}
@@ -60,7 +59,7 @@
 {{- end }}
 {{- if $secrets }}
   {{- $own := merge (dict "resourceNames" $secrets) $change $onSecrets }}
-  {{- $prepare = append $prepare (merge (dict "verbs" (list "get" "patch" "create")) $own) }}
+  {{- $prepare = append $prepare (merge (dict "verbs" (list "get" "create")) $own) }}
   {{- $finish = append $finish $own }}
 {{- end }}
 
@@ -91,7 +90,6 @@
 {{- $metadata := include "cairn.metadata" (list . "-doctor") | fromYaml }}
 {{- $annotations := dict "helm.sh/hook" "test" "helm.sh/hook-delete-policy" "before-hook-creation" }}
 {{- $words := list "chart" "test" $size (toJson $release) }}
-{{- if include "cairn.hasOldImage" . }}{{ $words = list "ctl" "doctor" }}{{ end }}
 ---
 {{ include "cairn.hookAccount" (dict "root" . "name" "doctor" "rules" $rules "annotations" "") }}
 ---
