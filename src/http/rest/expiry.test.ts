@@ -1,19 +1,10 @@
-import { expect, spyOn, test } from "bun:test";
-import { errLeaseProvided } from "../../api/index.ts";
+import { expect, test } from "bun:test";
 import { newBunDigest } from "../../io/bun/index.ts";
 import { MemberWorld } from "../../server/testing/member-world.ts";
-import { shortestTtlMs } from "../../state/machine/index.ts";
 import { setup } from "./testing/rest-setup.ts";
 
-function start(hasOlderMember = false) {
+function start() {
   const rest = setup(new MemberWorld({ newDigest: newBunDigest }).start());
-  if (hasOlderMember) {
-    const { kv } = rest.world.member.api;
-    const txn = kv.txn.bind(kv);
-    spyOn(kv, "txn").mockImplementation((request, call) =>
-      shortestTtlMs(request) === Infinity ? txn(request, call) : call.fail(errLeaseProvided),
-    );
-  }
   const ttls = () => [...rest.world.member.state.lessor.leases()].map((each) => each.ttlSeconds);
   return { ...rest, ttls };
 }
@@ -34,15 +25,10 @@ test("a refresh moves the deadline without a new revision", async () => {
   expect(await text("POST /refresh/permanent")).toStartWith("200 {}");
 });
 
-test.each(
-  [{}, { "Idempotency-Key": "1" }].flatMap((headers) => [
-    [headers, false],
-    [headers, true],
-  ]),
-)(
-  "a transaction with the headers %j keeps only the leases of its branch (older member: %p)",
-  async (headers, hasOlderMember) => {
-    const { text, ttls } = start(hasOlderMember);
+test.each([{}, { "Idempotency-Key": "1" }])(
+  "a transaction with the headers %j keeps only the leases of its branch",
+  async (headers) => {
+    const { text, ttls } = start();
     const body = `{"if":[{"key":"a","exists":false}],
       "then":[{"put":"a","value":"v","ttl":"1h"},{"put":"b","value":"v","ttl":"2h"}],
       "else":[{"put":"c","value":"v","ttl":"3h"}]}`;
@@ -60,30 +46,27 @@ test.each([
   '{"put":"b","value":"v","ttl":"1h","lease":"7"}',
   '{"put":"b","value":"v","ttl":"99999999h"}',
 ])("a transaction that is rejected for %s leaves no lease", async (step) => {
-  const { text, ttls } = start(true);
+  const { text, ttls } = start();
   const body = `{"then":[{"put":"a","value":"v","ttl":"1h"},${step}]}`;
   expect(await text("POST /txn", {}, body)).toStartWith("4");
   expect(ttls()).toEqual([]);
 });
 
-test.each([false, true])(
-  "a TTL is set, kept and replaced (older member: %p)",
-  async (hasOlderMember) => {
-    const { textNow: text, world } = start(hasOlderMember);
-    const minutesLeft = async () => {
-      const { expiresAt } = JSON.parse((await text("GET /kv/n?decode")).slice(4));
-      return Math.round((Date.parse(expiresAt) - world.clock.wallMs()) / 60_000);
-    };
-    await text("POST /increment/n?ttl=25h");
-    expect(await text("POST /increment/n?ttl=1m")).toStartWith('200 {"value":2');
-    expect(await text("PUT /kv/n?keep-ttl", {}, "7")).toStartWith("200 ");
-    expect(await minutesLeft()).toBe(1500);
-    expect(await text("POST /refresh/n?ttl=5m")).toMatch(/^200 .*"ttl":300/);
-    expect([await minutesLeft(), await text("GET /kv/n")]).toEqual([5, "200 7"]);
-    expect(await text("POST /refresh/missing?ttl=5m")).toStartWith("404 ");
-    expect(await text("PUT /kv/missing?keep-ttl", {}, "v")).toMatch(/^4.*key not found/);
-  },
-);
+test("a TTL is set, kept and replaced", async () => {
+  const { textNow: text, world } = start();
+  const minutesLeft = async () => {
+    const { expiresAt } = JSON.parse((await text("GET /kv/n?decode")).slice(4));
+    return Math.round((Date.parse(expiresAt) - world.clock.wallMs()) / 60_000);
+  };
+  await text("POST /increment/n?ttl=25h");
+  expect(await text("POST /increment/n?ttl=1m")).toStartWith('200 {"value":2');
+  expect(await text("PUT /kv/n?keep-ttl", {}, "7")).toStartWith("200 ");
+  expect(await minutesLeft()).toBe(1500);
+  expect(await text("POST /refresh/n?ttl=5m")).toMatch(/^200 .*"ttl":300/);
+  expect([await minutesLeft(), await text("GET /kv/n")]).toEqual([5, "200 7"]);
+  expect(await text("POST /refresh/missing?ttl=5m")).toStartWith("404 ");
+  expect(await text("PUT /kv/missing?keep-ttl", {}, "v")).toMatch(/^4.*key not found/);
+});
 
 test.each(["60", '"soon"'])(
   "the error for the ttl %s in a transaction names the field",

@@ -1,8 +1,8 @@
-/** Connects the writes of the HTTP API to client/recipes/expiring-write.ts. */
-import { errLeaseExist, type PutRequestInit, type PutResponse } from "../../api/index.ts";
+/** Converts the parameters with which the writes of the HTTP API set an expiry. */
+import type { PutRequestInit, PutResponse } from "../../api/index.ts";
 import { concatBytes, utf8 } from "../../base/bytes.ts";
-import { expiryAfter, type LeaseCalls, type PutExpiry, renewLease } from "../../client/index.ts";
-import { isRejection, Refusal } from "./answers.ts";
+import { expiryAfter, type PutExpiry } from "../../client/index.ts";
+import { Refusal } from "./answers.ts";
 import type { Call } from "./operation.ts";
 
 interface ExpiryParameters {
@@ -34,19 +34,6 @@ export async function expiryParser({ idempotencyKey, name, body }: Call): Promis
     if (lease !== undefined) throw new Refusal(400, "ttl and lease are mutually exclusive");
     // The TTL is part of the ID, so that a request with another TTL never finds the lease of an earlier one.
     return expiryAfter(ttl, nextId && nextId++ + (BigInt(Math.ceil(ttl)) << 16n));
-  };
-}
-
-export function leaseCallsOf({ client, signal, discardLease }: Call): LeaseCalls {
-  return {
-    grant: (request) =>
-      client.lease.leaseGrant(request).catch((error: unknown) => {
-        if (error !== errLeaseExist) throw error;
-        // An earlier attempt has granted the lease, but the time to live counts from the write.
-        return renewLease(client, request.ID, { signal });
-      }),
-    revoke: (ids) => Promise.all(ids.map((id) => discardLease(id))),
-    isRejection,
   };
 }
 

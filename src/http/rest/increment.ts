@@ -6,16 +6,9 @@
 import * as z from "zod/mini";
 import { CompareCompareTarget, type TxnRequestInit } from "../../api/index.ts";
 import { latin1Text } from "../../base/bytes.ts";
-import {
-  additionProblem,
-  counterStep,
-  counterValue,
-  counterWrite,
-  sendExpiringTxn,
-} from "../../client/index.ts";
+import { additionProblem, counterStep, counterValue, counterWrite } from "../../client/index.ts";
 import { pause } from "../../io/index.ts";
 import { isRejection, jsonAnswer, Refusal } from "./answers.ts";
-import { leaseCallsOf } from "./expiry.ts";
 import {
   type Call,
   duration,
@@ -167,9 +160,7 @@ async function send(call: Call, { compare, success }: TxnRequestInit): Promise<R
   const { name: key, client, signal } = call;
   // A repeat is answered by the first request's write, so the value is read back.
   const txn = { compare, success: [...success!, { request_range: { key } }] };
-  const { succeeded, header, responses } = await sendExpiringTxn(leaseCallsOf(call), txn, (each) =>
-    client.kv.txn(each, { signal }),
-  );
+  const { succeeded, header, responses } = await client.kv.txn(txn, { signal });
   if (!succeeded) return null;
   const value = counterValue(responses[1]!.response_range!.kvs[0]);
   return jsonAnswer({ value, revision: header!.revision });

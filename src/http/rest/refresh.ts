@@ -1,9 +1,9 @@
 /** Restarts the time to live of a key by renewing its lease, or gives the key a new one. */
 import * as z from "zod/mini";
 import { errLeaseNotFound } from "../../api/index.ts";
-import { refreshRequest, renewLease, sendExpiringTxn } from "../../client/index.ts";
+import { refreshRequest, renewLease } from "../../client/index.ts";
 import { jsonAnswer, Refusal } from "./answers.ts";
-import { leaseCallsOf, leaseResultOf } from "./expiry.ts";
+import { leaseResultOf } from "./expiry.ts";
 import { type Call, duration, operation, optional } from "./operation.ts";
 
 export const refreshOperation = operation({
@@ -45,9 +45,7 @@ export const refreshOperation = operation({
 
 async function replaceTtl(call: Call, ttlMs: number): Promise<Response> {
   const request = refreshRequest(call.name, ttlMs);
-  const { succeeded, responses } = await sendExpiringTxn(leaseCallsOf(call), request, (each) =>
-    call.client.kv.txn(each),
-  );
+  const { succeeded, responses } = await call.client.kv.txn(request);
   if (!succeeded) throw new Refusal(404, "there is no such key");
   return jsonAnswer(leaseResultOf(request.success![0]!.request_put!, responses[0]!.response_put!));
 }

@@ -11,22 +11,14 @@ import {
   PieceReader,
   type RequestOpInit,
   type TxnRequestInit,
-  type TxnResponse,
 } from "../../api/index.ts";
 import { budget, type Steps } from "../../base/budget.ts";
 import { prefixRangeEnd } from "../../base/bytes.ts";
-import { sendExpiringTxn } from "../../client/index.ts";
 import { putRequestOf } from "../../transfer/etcd/index.ts";
 import { expiryOfJson } from "../../transfer/index.ts";
 import { textResponse } from "../fetch/streamed-response.ts";
 import { JSON_TYPE, Refusal } from "./answers.ts";
-import {
-  type ExpiryParser,
-  expiryParser,
-  KEEP_TTL_TEXT,
-  leaseCallsOf,
-  TTL_TEXT,
-} from "./expiry.ts";
+import { type ExpiryParser, expiryParser, KEEP_TTL_TEXT, TTL_TEXT } from "./expiry.ts";
 import { entryTexts } from "./json-texts.ts";
 import { HEADER_TAG, RANGE_TAGS, readKeyValue, readRevision } from "./member-calls.ts";
 import {
@@ -151,10 +143,7 @@ export const txnOperation: Operation = operation({
     const request = await run(
       readRequest(body, policy.txnOperationsMax(), await expiryParser(call)),
     );
-    const { pieces, outline } = await sendExpiringTxn(leaseCallsOf(call), request, async (each) => {
-      const response = await encoded.response("Txn", each);
-      return { ...response, succeeded: (response.outline as TxnResponse).succeeded };
-    });
+    const { pieces, outline } = await encoded.response("Txn", request);
     const reader = new PieceReader(pieces);
     if (!memory.hold(reader.byteCount)) throw failedResponseError(outline!, errUnreadResponses);
     const texts = memory.releasing(reader, responseTexts(reader));
