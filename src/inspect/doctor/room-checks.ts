@@ -1,6 +1,5 @@
 /** Checks the free space of the members' disks, and names what takes the rest. */
 import { byteSizeText } from "../../base/byte-size.ts";
-import { neededDiskBytes } from "../../base/disk-budget.ts";
 import type { ClusterFacts, MemberFacts } from "./cluster-facts.ts";
 import { isImpaired, quorumSize, voters } from "./connectivity.ts";
 import type { Finding } from "./finding.ts";
@@ -44,12 +43,9 @@ function stillServes(member: MemberFacts, facts: ClusterFacts): boolean {
 
 /** Returns whether a disk is full, or has less free space than the member should have. */
 export function lacksRoom(report: MemberReport): boolean {
-  return report.isDiskFull === true || (report.diskFreeBytes ?? Infinity) < neededBytes(report);
-}
-
-function neededBytes({ diskNeededBytes, reclaimableBytes, inUseBytes }: MemberReport): number {
-  // Releases before 0.8.0 report no figure. A small disk is enough for them if their history gives way to it.
-  return diskNeededBytes ?? neededDiskBytes(inUseBytes, reclaimableBytes ? 0 : Infinity);
+  return (
+    report.isDiskFull === true || (report.diskFreeBytes ?? Infinity) < (report.diskNeededBytes ?? 0)
+  );
 }
 
 function subjectOf(disk: DiskReport | undefined, memberName: string): string {
@@ -81,13 +77,13 @@ function spaceFindings(name: string, report: MemberReport, facts: ClusterFacts):
       };
     });
   }
-  if (diskFreeBytes === UNKNOWN || diskFreeBytes >= neededBytes(report)) return [];
+  if (diskFreeBytes === UNKNOWN || diskFreeBytes >= (report.diskNeededBytes ?? 0)) return [];
   const disk = disks?.toSorted((a, b) => (a.freeBytes ?? 0) - (b.freeBytes ?? 0))[0];
   const subject = subjectOf(disk, name);
   const { text, remedy } = usageOf(report, disk, facts);
   const what =
     `${subject} has only ${byteSizeText(diskFreeBytes)} left for the member, but should have ` +
-    `${byteSizeText(neededBytes(report))} for the log and a second copy of the database.${text}`;
+    `${byteSizeText(report.diskNeededBytes ?? 0)} for the log and a second copy of the database.${text}`;
   return [{ severity: "risk", what, remedy }];
 }
 

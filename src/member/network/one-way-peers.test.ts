@@ -10,11 +10,10 @@ import { peerProblemOf } from "./peer-problems.ts";
 const membership = { member: () => undefined };
 
 /** Returns the transport of a member whose peer refuses dials, and connects from `source`. */
-async function besideClosedPort(source, callsBack = true) {
+async function besideClosedPort(source) {
   const network = Object.assign(new SimNetwork(), { sourceOf: () => source });
   const [a, b] = [new SimPeer(network, 1n), new SimPeer(network, 2n)];
   network.fate = (url) => (url === b.url ? "refused" : "open");
-  b.transport.callsBack = callsBack;
   a.knows(b.knows(a));
   await network.pass(3000);
   return a.transport;
@@ -34,27 +33,6 @@ test("a member reports why it does not ask a peer to call back", async () => {
 });
 
 test.each([
-  ["127.0.0.1", "192.0.2.2", false],
-  ["localhost", "m2.example", false],
-  ["0.0.0.0", "192.0.2.2", true],
-  ["192.0.2.2", "m2.example", true],
-  ["127.0.0.1", "localhost", true],
-])(
-  "a process that listens on %s and advertises %s calls back: %p",
-  async (own, advertised, expected) => {
-    const { config } = makeConfig(noGivenFlags());
-    const urls = {
-      "listen-peer-urls": [`http://${own}:2380`],
-      "initial-advertise-peer-urls": [`http://${advertised}:2380`],
-    };
-    const { callsBack } = peerTransport({ ...config, ...urls }, undefined, {
-      named: () => silentLogger,
-    });
-    expect((await besideClosedPort("member-2", callsBack)).statistics()[0].isActive).toBe(expected);
-  },
-);
-
-test.each([
   ["at its address", "192.0.2.2:2380", "192.0.2.2", true],
   ["on several URLs", "127.0.0.1:2380,192.0.2.2:2380", "192.0.2.2", true],
   ["in a pod", "0.0.0.0:2380", "192.0.2.2", true],
@@ -65,6 +43,7 @@ test.each([
   ["behind a published port", "0.0.0.0:2380", "10.0.0.2", false],
   ["on another port", "0.0.0.0:2390", "192.0.2.2", false],
   ["on its port at another address", "127.0.0.1:2380,192.0.2.2:2390", "192.0.2.2", false],
+  ["only on loopback", "127.0.0.1:2380", "192.0.2.2", false],
   ["nowhere", "", "192.0.2.2", false],
 ])("the call-back of a process that listens %s", async (_, own, localAddress, isAsked) => {
   const { config } = makeConfig(noGivenFlags());

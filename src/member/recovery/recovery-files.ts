@@ -47,10 +47,10 @@ export class RecoveryFiles {
     return !this.#has(RECOVERY_REQUEST);
   }
 
-  /** Returns the time at which the request expires. The command of release 0.3.0 sets none. */
+  /** Returns the time at which the request expires. A request without that time has expired. */
   expiryMs(): number {
     const name = this.#expiryName();
-    return name === undefined ? Infinity : Number(name.slice(RECOVERY_EXPIRY.length));
+    return name === undefined ? 0 : Number(name.slice(RECOVERY_EXPIRY.length));
   }
 
   allowsUnreachableArchive(): boolean {
@@ -59,14 +59,7 @@ export class RecoveryFiles {
 
   /** Removes what an earlier process has left, when a member starts. That ends the wait of the command. */
   discardLeftovers(isRecovering: boolean): void {
-    const remove = (name: string): boolean => removeFile(this.#disk, this.#directory, name);
-    // Release 0.3.0 makes requests only to a running member.
-    if (this.expiryMs() === Infinity && remove(RECOVERY_REQUEST)) {
-      this.#logger.warn(
-        "discarded a quorum recovery request that was made before this member started",
-      );
-    }
-    if (!isRecovering && remove(RECOVERY_ACCEPTED)) {
+    if (!isRecovering && removeFile(this.#disk, this.#directory, RECOVERY_ACCEPTED)) {
       this.#logger.warn("a restart has interrupted the recovery of the quorum");
     }
   }

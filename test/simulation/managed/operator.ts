@@ -5,7 +5,6 @@ import { endOfTimeline } from "../../../src/archive/timeline/timeline-end.ts";
 import {
   FORMER_MEMBER,
   RECOVERY_REJECTED,
-  RECOVERY_REQUEST,
   RECOVERY_WITHOUT_ARCHIVE,
 } from "../../../src/base/member-paths.ts";
 import type { SeededRandom } from "../../../src/io/testing/seeded-random.ts";
@@ -255,8 +254,7 @@ export class Operator {
       site.onStart = ({ machine, process }) => machine === first && process.pause();
     }
     for (const survivor of survivors) {
-      // The request has no expiry time, like those of release 0.3.0.
-      survivor.disk.open(`${DATA_DIRECTORY}/member/${RECOVERY_REQUEST}`, { create: true }).close();
+      survivor.recoverQuorum();
       if (isDuringRestart) await this.#until(() => !survivors[0]!.isUp);
     }
     await this.#stage.sleep(20_000);
