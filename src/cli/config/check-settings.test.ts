@@ -27,9 +27,9 @@ test("says what a start would do", async () => {
 });
 
 test.each([
-  ["archive-retention: 30", "archive-retention is ignored, because it means 30 nanoseconds: add"],
+  ["archive-retention: 30", "archive-retention means 30 nanoseconds: add"],
   ["archive-retention: 30 days", "archive-retention must be a duration such as 10s, 1h30m or 30d"],
-  ["memory-limit: 900", "memory-limit is ignored, because it means 900 bytes: add a unit"],
+  ["memory-limit: 900", "memory-limit means 900 bytes: add a unit"],
   [
     "socket-options: &a { b: *a }",
     "error converting YAML to JSON: yaml: line 1: the value of the anchor a contains itself",

@@ -124,7 +124,7 @@ export const archive = [
   clusterWide(
     "risk",
     needsUnit(
-      { min: 1000, example: "30d", safe: "0s" },
+      { min: 1000, example: "30d" },
       row(
         "archive-retention",
         "public",

@@ -47,8 +47,6 @@ export interface UnitRule {
   /** Smallest plausible value, in milliseconds or bytes. */
   readonly min: number;
   readonly example: string;
-  /** Replacement that removes nothing, if that is not the default. */
-  readonly safe?: string;
 }
 
 export interface FlagRow<
