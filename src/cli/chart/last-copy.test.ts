@@ -5,13 +5,13 @@ import { forbidBootstrap } from "./last-copy.ts";
 import { prepare } from "./prepare.ts";
 
 const POD = {
-  metadata: { name: "a-0", labels: { "app.kubernetes.io/name": "cairn" } },
+  metadata: { name: "a-0", labels: { "app.kubernetes.io/name": "cairn", "cairn/cluster": "a" } },
   spec: { containers: [] },
   status: { phase: "Running", conditions: [{ type: "Ready", status: "True" }] },
 };
 const STATEFUL_SET = {
   metadata: {},
-  spec: { replicas: 1, updateStrategy: {} },
+  spec: { replicas: 1 },
   status: { updateRevision: "new" },
 };
 const STOPPED = "the member was stopped";
