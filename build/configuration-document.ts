@@ -62,12 +62,12 @@ corrupt-check-time: 3600000000000
 
 Run \`cairn config check etcd.yaml\` as the member's user to see whether and how it would start, and to find keys that would be ignored.
 
-The file follows etcd's format:
+The file must be UTF-8, and follows etcd's format:
 
 - Durations are integers in nanoseconds, and a list of URLs is a single comma-separated string. Unlike etcd, cairn also accepts a value as
   you would write it on the command line, such as \`corrupt-check-time: 1h\` or \`auto-compaction-retention: 1\`, and a YAML list of URLs.
 - Durations can also use days and weeks, as in \`30d\`. Always write a unit for cairn's own durations and sizes. A bare number that is too
-  small to be intended fails \`config check\`. The member then warns and uses the default, or keeps everything if it is \`archive-retention\`.
+  small to be intended is rejected.
 - TLS settings belong in the sections \`client-transport-security\` and \`peer-transport-security\`. Their keys have no \`peer-\` prefix.
   Socket and discovery settings belong in \`socket-options\` and \`discovery-config\`.
 - \`allowed-cn\` and \`allowed-hostname\` work in both TLS sections. Both keys take a list. Each item is one name, even if it contains commas.

@@ -4,7 +4,7 @@
  */
 import { readFileSync } from "node:fs";
 import { fileErrorText } from "../base/file-error-text.ts";
-import { tidyPem } from "../base/pem.ts";
+import { pemOfFile, tidyPem } from "../base/pem.ts";
 import { shellWord } from "../base/shell-word.ts";
 import { maySignHandshakes } from "./certificate-fields.ts";
 import { DerError } from "./der.ts";
@@ -72,9 +72,9 @@ function refuse(files: TlsFiles, name: FileName, cause: string, advice = ""): ne
 }
 
 /** Throws TlsConfigError. */
-export function readPem(path: string): Buffer {
+export function readPem(path: string, tidy: typeof tidyPem = pemOfFile): Buffer {
   try {
-    return tidyPem(readFileSync(path));
+    return tidy(readFileSync(path));
   } catch (error) {
     const operation = (error as NodeJS.ErrnoException).code === "EISDIR" ? "read" : "open";
     throw new TlsConfigError(fileErrorText(operation, path, error));
@@ -83,7 +83,8 @@ export function readPem(path: string): Buffer {
 
 function readBytes(files: TlsFiles, name: FileName): Buffer {
   try {
-    return readPem(files[name] ?? "");
+    // Only a revocation list may be DER.
+    return readPem(files[name] ?? "", name === "crlFile" ? tidyPem : pemOfFile);
   } catch (error) {
     throw new TlsConfigError(`${flagOf(files, name)}: ${(error as TlsConfigError).message}`);
   }
@@ -142,6 +143,7 @@ export function readRevocationList(files: TlsFiles): RevocationList {
       files,
       "crlFile",
       `not a valid revocation list in PEM or DER format: ${error.message}`,
+      "if it is PEM, save it as UTF-8",
     );
   }
 }

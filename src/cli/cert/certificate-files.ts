@@ -6,7 +6,7 @@ import { createPrivateKey, type KeyObject, X509Certificate } from "node:crypto";
 import { existsSync, mkdirSync, readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { fileErrorText } from "../../base/file-error-text.ts";
-import { tidyPem } from "../../base/pem.ts";
+import { pemOfFile } from "../../base/pem.ts";
 import { platformFiles } from "../../io/bun/index.ts";
 import { type Issuer, keyText, writeNewFile } from "../../tls/index.ts";
 import { ExitCode, ExitError, type FlagSet } from "../args/index.ts";
@@ -30,7 +30,11 @@ export function withFile<Value>(operation: string, path: string, act: () => Valu
 }
 
 export function readPem(path: string): string {
-  return withFile("open", path, () => tidyPem(readFileSync(path)).toString("latin1"));
+  try {
+    return pemOfFile(readFileSync(path)).toString("latin1");
+  } catch (error) {
+    return fail(fileErrorText("open", path, error));
+  }
 }
 
 /** Reads all certificates of a file. Fails if there is none. */

@@ -6,6 +6,8 @@
  * their new files one after the other.
  */
 import { promises, readFileSync } from "node:fs";
+import { fileErrorText } from "../../base/file-error-text.ts";
+import { pemOfFile } from "../../base/pem.ts";
 import type { Clock } from "../clock.ts";
 import type { Logger } from "../logger.ts";
 import { poll } from "../timers.ts";
@@ -102,6 +104,10 @@ export class KeyFileSigner implements TokenSigner {
 
   #parse({ privateKey, publicKey }: Contents): SigningKeys {
     const method = SIGNING_METHODS.get(this.#files.method)!;
+    if (method.family !== "HMAC") {
+      checkEncoding(this.#files.privateKeyFile, privateKey);
+      checkEncoding(this.#files.publicKeyFile, publicKey);
+    }
     return readSigningKeys(method, privateKey, publicKey);
   }
 }
@@ -117,6 +123,14 @@ function refreshWhileInUse(reference: WeakRef<KeyFileSigner>, clock: Clock): voi
 
 function contentOf(file: string): Buffer | null {
   return file === "" ? null : readFileSync(file);
+}
+
+function checkEncoding(path: string, content: Buffer | null): void {
+  try {
+    if (content !== null) pemOfFile(content);
+  } catch (error) {
+    throw new Error(fileErrorText("open", path, error));
+  }
 }
 
 function isSame(a: Contents, b: Contents): boolean {
