@@ -668,7 +668,6 @@ const TROUBLES: [string, Partial<ClusterFacts>, [check: string, what: RegExp, re
       },
       [["room", /disk of m3 is almost full.*100 B of live keys.*blobs/, /^Delete keys/]],
     ],
-    ["history gives way to a small disk", report({ diskFreeBytes: 1e8, reclaimableBytes: 50 }), []],
     [
       "the memory limit is reached",
       report({ isMemoryFull: true }),
@@ -754,11 +753,10 @@ const TROUBLES: [string, Partial<ClusterFacts>, [check: string, what: RegExp, re
     ],
     [
       "a disk is almost full",
-      report({ diskFreeBytes: 2e6 }),
+      report({ diskFreeBytes: 2e6, diskNeededBytes: 256e6 }),
       [["room", /disk of m3 has only 2\.0 MB/, /Enlarge the disk/]],
     ],
     ["the member needs less", report({ diskFreeBytes: 2e7, diskNeededBytes: 17e6 }), []],
-    ["a small disk has room for a small database", report({ diskFreeBytes: 5e8 }), []],
     [
       "a slow disk",
       report({ syncSeconds: 0.256 }),
@@ -984,7 +982,9 @@ test("--archive-sync is never recommended for several members", () => {
 
 test.each([1, 2, 3])("the full disk of m%d precedes those that are only short of space", (full) => {
   const members = [1, 2, 3].map((id) =>
-    member(id, { report: { ...REPORT, diskFreeBytes: 2e6, isDiskFull: id === full } }),
+    member(id, {
+      report: { ...REPORT, diskFreeBytes: 2e6, diskNeededBytes: 256e6, isDiskFull: id === full },
+    }),
   );
   const found = findingsOf(CLUSTER_CHECKS, cluster({ members }));
   expect(found.map(({ severity }) => severity)).toEqual(["risk", "risk", "risk"]);
