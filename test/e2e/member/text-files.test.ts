@@ -12,15 +12,14 @@ afterAll(removeServerDirectories);
 
 const PEM = "-----BEGIN CERTIFICATE-----\nAA==\n-----END CERTIFICATE-----\n";
 const HTTPS = "--listen-client-urls=https://127.0.0.1:0 --advertise-client-urls=https://a:1";
+const MANAGED =
+  "--self-managed --initial-cluster=default=http://localhost:2380 --initial-cluster-token=a";
 
 test.concurrent.each([
   ["config check FILE", "name: a\n"],
   ["config check FILE", "ETCD_NAME=a\n"],
   ["config check --config-file=FILE", "name: a\n"],
-  [
-    "config check --self-managed --initial-cluster=default=http://localhost:2380 --join-secret-file=FILE",
-    "0123456789abcdef\n",
-  ],
+  [`config check ${MANAGED} --join-secret-file=FILE`, "0123456789abcdef\n"],
   ["config check --archive=file://FILE.archive --archive-key-file=FILE", `${"A".repeat(43)}=\n`],
   [`config check ${HTTPS} --cert-file=FILE --key-file=FILE`, PEM],
   ["config check --auth-token=jwt,sign-method=RS256,priv-key=FILE", PEM],
