@@ -149,7 +149,7 @@ const REASONS_TO_STAY = {
     limit(leader, WRONG_MTU);
     network.cut(followers[0].name, followers[1].name);
   },
-  "a follower runs an older release": ({ leader, followers, limit }) => {
+  "a follower does not report its progress": ({ leader, followers, limit }) => {
     limit(leader, WRONG_MTU);
     const { peerRequests } = followers[1].member.parts;
     peerRequests.register("progress", (_from, _body, respond) =>
