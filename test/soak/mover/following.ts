@@ -1,4 +1,4 @@
-// A cairn follows etcd, and is cut over: after the last write, or behind a fence while clients write.
+// A cairn follows etcd, and is cut over behind a fence while clients write.
 
 import type { JsonObject } from "../../conformance/differential/plain.ts";
 import { cairnCommand } from "../../support/cairn-command.ts";
@@ -29,8 +29,7 @@ export async function moveByFollowing(move: Move, steps: number): Promise<Group>
     await group.start();
   }
   await expectAgreement(source.group);
-  if (random.chance(0.5)) await cutFenced(move, group);
-  else await cutQuiet(move, group);
+  await cutFenced(move, group);
   return group;
 }
 
@@ -39,20 +38,13 @@ function migrate(group: Group, ...words: string[]) {
   return run([...cairnCommand("ctl"), "migrate", ...words, directory]);
 }
 
-async function cutQuiet(move: Move, group: Group): Promise<void> {
-  const expected = await stateOf(move.source.group, move.history.users);
-  const { code, stdout, stderr } = await migrate(group, "cutover");
-  if (code !== 0) await refuse(move, expected, `cutover: ${stdout}${stderr}`);
-  await expectState(move, group, expected, ofMembers);
-}
-
 async function cutFenced(move: Move, group: Group): Promise<void> {
   const { source, random } = move;
   const before = await stateOf(source.group, move.history.users);
   const writers = new Writers(source.group);
   await writers.until(random.below(writesBeforeFenceMax));
   const fence = await source.idOf(group.members[0]!);
-  const { code, stdout, stderr } = await migrate(group, "cutover", "--fence");
+  const { code, stdout, stderr } = await migrate(group, "cutover");
   if (code !== 0) {
     await refuse(move, writers.acknowledged > 0 ? null : before, `fenced: ${stdout}${stderr}`);
   }
