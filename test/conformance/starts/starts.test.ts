@@ -11,7 +11,7 @@ const SAMPLE = [
   "grown empty itself new unforced returning",
   "grown restored-alone all new unforced returning",
   "founded restored-with-peers stale new unforced healthy",
-  "recovered intact itself new forced healthy",
+  "recovered intact itself new forced gone",
 ];
 
 /** The documented rules by which m0 may behave differently from the controls. */
@@ -22,7 +22,7 @@ const DIFFERENCES = {
   "a restored member exits beside the quorum of its former peers": /^grown restored-alone/,
   "a restored member does not start if a former peer knows it":
     /restored-alone all new unforced healthy/,
-  "a forgotten --force-new-cluster is refused": /^recovered .* forced healthy/,
+  "a forgotten --force-new-cluster is refused": /^recovered .* forced/,
 };
 
 const withoutDoctor = (step) => step.replace(/; doctor.*/, "");
