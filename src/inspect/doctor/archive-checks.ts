@@ -108,7 +108,7 @@ function archiveSettingsFindings(facts: ClusterFacts): Finding[] {
   if (archiving.length > 0 && without.length > 0) {
     problems.push(
       `An archive is configured on ${namesOf(archiving)}, but not on ${namesOf(without)}. ` +
-        "Backups stop whenever the leader is a member that has no archive.",
+        "Backups stop unless a member with the archive can lead.",
     );
   }
   if (groups.length > 1) {
