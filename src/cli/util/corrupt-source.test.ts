@@ -52,7 +52,7 @@ async function diskWith(change) {
   database.commitNow();
   database.close();
   const restore = ["snapshot", "restore", "/first.db", "--skip-hash-check", "--data-dir=/data"];
-  expect(await run(disk, ...restore)).toBe("ok");
+  expect(await run(disk, ...restore, "--bump-revision=0")).toBe("ok");
   const content = Buffer.from(disk.contents(DATABASE));
   change(content);
   write(disk, DATABASE, content);

@@ -64,7 +64,7 @@ async function restore(
 ): Promise<void> {
   member.wipe();
   const own = [`--name=${member.name}`, `--data-dir=${member.dataDirectory}`];
-  own.push(`--initial-advertise-peer-urls=${member.advertisedPeerUrl}`);
+  own.push(`--initial-advertise-peer-urls=${member.advertisedPeerUrl}`, "--bump-revision=0");
   const flags = cluster.flagsOf("new");
   const shared = ["--initial-cluster", "--initial-cluster-token"].map(
     (name) => `${name}=${flags[flags.indexOf(name) + 1]}`,

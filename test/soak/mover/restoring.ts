@@ -50,7 +50,7 @@ export async function moveBySnapshot(
     must([
       ...[...programs.utility, "snapshot", "restore", file, "--data-dir", dataDirectory],
       ...["--name", name, "--initial-cluster", initial.join()],
-      ...["--initial-advertise-peer-urls", advertisedPeerUrl],
+      ...["--initial-advertise-peer-urls", advertisedPeerUrl, "--bump-revision=0"],
     ]);
   await Promise.all(processes.members.map(restore));
   const group = new Group(processes.members, () => processes.flagsOf("existing"));
