@@ -234,7 +234,7 @@ function recoverQuorum(): void {
   for (const node of [second, third]) provision(node, OLD_KUBERNETES);
   first.do("restart_with $tag");
   eventually(first, "cairn util recover-quorum --data-dir /var/lib/etcd --dry-run");
-  first.do(page("cairn util recover-quorum"));
+  first.do(page("cairn util recover-quorum", { "recover-quorum": "recover-quorum --yes" }));
   first.do(page("for pod in"));
   addNodes();
   first.do(page("export ETCD_ARCHIVE_KEY_FILE"));

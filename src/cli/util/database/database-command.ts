@@ -38,7 +38,9 @@ export function takeDatabase(
 export function failIfWritesAreMissing(
   { disk, io }: Pick<UtilityContext, "disk" | "io">,
   path: string,
+  needsLatest = false,
 ): void {
-  const error = missingWritesError(disk, path, (text) => io.stderr.write(`Warning: ${text}\n`));
+  const warn = (text: string): void => void io.stderr.write(`Warning: ${text}\n`);
+  const error = missingWritesError(disk, path, warn, needsLatest);
   if (error !== null) throw new ExitError(ExitCode.error, error);
 }

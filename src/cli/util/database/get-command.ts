@@ -64,7 +64,7 @@ async function printKeys(context: UtilityContext, flags: FlagSet): Promise<void>
     stdout.write(concatBytes(records.flatMap((each) => [each.key, end, each.value, end])));
   }
   // This comes last, because the keys that remain may be all that can be saved.
-  failIfWritesAreMissing(context, path);
+  failIfWritesAreMissing(context, path, options.revision <= 0);
 }
 
 /** A data directory has its database in a folder. */
