@@ -21,6 +21,14 @@ test("a bearer token is not sent to an endpoint that only the member names", () 
   expect(place("s3://bucket", endpoint).endpoint).toBe(endpoint);
 });
 
+test("through etcd or its proxy, an archive is read only with a timeline", () => {
+  const placeWith = (texts) =>
+    archivePlace({ text: (name) => texts[name] ?? "" }, null, errCompacted);
+  expect(() => placeWith({})).toThrow(/compacted$/);
+  expect(() => placeWith({ archive: "file:///a" })).toThrow("--namespace");
+  expect(placeWith({ archive: "file:///a", timeline: "1" }).url).toBe("file:///a");
+});
+
 test("a member that has not found its timeline yet gets no history from another one", async () => {
   const flags = { text: () => "" };
   const known = {
