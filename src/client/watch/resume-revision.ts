@@ -14,3 +14,16 @@ export function resumeRevision(next: number, response: WatchResponse): number {
   if (response.created && next !== 0) return next;
   return Math.max(next, (response.header?.revision ?? 0) + 1);
 }
+
+/**
+ * Returns the cluster's revision according to a response, or 0 if it does not tell. When etcd's proxy joins a watch to
+ * another one, its confirmation has no cluster ID and repeats the start revision, which the cluster need not have reached.
+ */
+export function shownRevision(
+  start: number | undefined,
+  { created, header }: WatchResponse,
+): number {
+  return !header || (created && !header.cluster_id && header.revision === start)
+    ? 0
+    : header.revision;
+}

@@ -165,10 +165,11 @@ test("a new watch is not compared with the revision of watches that have ended",
 
 test("watchers use the IDs that a server assigns, as etcd's proxy does", async () => {
   const canceled = [];
-  let nextId = 0;
+  const counts = new Map();
   const member = await FakeMember.start((_name, { create_request, cancel_request }, call) => {
     if (cancel_request) return canceled.push(Number(cancel_request.watch_id));
-    const watch_id = nextId++;
+    const watch_id = counts.get(call) ?? 0;
+    counts.set(call, watch_id + 1);
     call.send({ watch_id, created: true });
     call.send({ watch_id, events: [{ kv: { key: create_request.key, mod_revision: 2 } }] });
   });
@@ -188,6 +189,98 @@ test("watchers use the IDs that a server assigns, as etcd's proxy does", async (
     [8, 8],
   ]);
   expect(canceled).toEqual([1, 2]);
+  client.close();
+  member.stop();
+});
+
+/**
+ * Like etcd's proxy, this rejects the key 0 at once, and confirms the watches of the keys from 7 on before the others,
+ * each with an event. A call of Range ends a batch of requests.
+ */
+async function startReorderingProxy(keepsIds) {
+  const streams = new Map();
+  let late = [];
+  const member = await FakeMember.start((name, { create_request: create }, call) => {
+    if (name === "Range") {
+      for (const confirm of late.splice(0)) confirm();
+      return call.answer({});
+    }
+    if (create === undefined) return;
+    const { key } = create;
+    if (key[0] === 0) return call.send({ watch_id: -1, created: true, canceled: true });
+    const count = streams.get(call) ?? 0;
+    if (count === 0) late = [];
+    streams.set(call, count + 1);
+    const watch_id = keepsIds ? create.watch_id : count;
+    const confirm = () => {
+      call.send({ watch_id, created: true });
+      call.send({ watch_id, events: [{ kv: { key, mod_revision: 2 } }] });
+    };
+    if (key[0] >= 7) confirm();
+    else late.push(confirm);
+  });
+  return { member, streams };
+}
+
+test.each([
+  [false, [1, 7]],
+  [false, [1, 0, 7, 2, 0, 8]],
+  [true, [1, 7]],
+  [true, [1, 0, 7, 2, 0, 8]],
+])(
+  "confirmations out of order swap nothing (IDs are kept: %p, keys %j)",
+  async (keepsIds, keys) => {
+    const { member, streams } = await startReorderingProxy(keepsIds);
+    const client = new Client({ clock, endpoints: [member.endpoint] });
+    const seen = keys.map((key) => {
+      const received = [];
+      const onResponse = ({ canceled, events }) =>
+        received.push(...(canceled ? [0] : events.map(({ kv }) => kv.key[0])));
+      client.watch.watch({ key: Uint8Array.of(key) }, { onResponse, onEnd() {} });
+      return received;
+    });
+    await until(async () => {
+      await client.kv.range({ key: utf8("k") });
+      return seen.every((received) => received.length > 0);
+    });
+    expect(seen).toEqual(keys.map((key) => [key]));
+    expect(streams.size).toBe(keepsIds ? 1 : 2);
+    client.close();
+    member.stop();
+  },
+);
+
+test("a confirmation that repeats the start revision is not taken for the cluster's", async () => {
+  let creates = 0;
+  const member = await FakeMember.start((name, { create_request: create }, call) => {
+    if (name === "Range") return call.answer({ header: { revision: 9, cluster_id: 1n } });
+    const { watch_id, start_revision } = create;
+    const header = ++creates === 1 ? { revision: start_revision } : { revision: 9, cluster_id: 1n };
+    call.send({ header, watch_id, created: true });
+    stream = call;
+  });
+  let stream: FakeCall;
+  const client = new Client({ clock, endpoints: [member.endpoint] });
+  const onResponse = () => stream.cut();
+  client.watch.watch({ key: utf8("k"), start_revision: 10 }, { onResponse, onEnd() {} });
+  await until(() => creates === 2);
+  // The second response follows that of any check that the confirmation has caused.
+  for (const key of ["a", "b"]) await client.kv.range({ key: utf8(key) });
+  expect(client.watch.watcherCount).toBe(1);
+  client.close();
+  member.stop();
+});
+
+test("a progress notification does not advance a watcher that has not been confirmed", async () => {
+  const member = await FakeMember.start((_name, { create_request: create }, call) => {
+    call.send({ header: { revision: 50 }, watch_id: -1 });
+    call.send({ header: { revision: 50 }, watch_id: create.watch_id, created: true });
+  });
+  const client = new Client({ clock, endpoints: [member.endpoint] });
+  const first = await new Promise((onResponse) =>
+    client.watch.watch({ key: utf8("k"), start_revision: 3 }, { onResponse, onEnd() {} }),
+  );
+  expect(first.created).toBe(true);
   client.close();
   member.stop();
 });
