@@ -108,7 +108,8 @@ async function start(cell, released) {
       if (isHeld) await released;
     };
   }
-  const login = [`--endpoints=${cell.endpoints}`, `--user=${row.user ?? "app"}:pw`];
+  const { endpoints } = row.readsOther ? cell.other : cell;
+  const login = [`--endpoints=${endpoints}`, `--user=${row.user ?? "app"}:pw`];
   cell.run = cell.site.spawn([...login, ...row.command.split(" "), ...row.args(cell)]);
   if (!row.isUnderWay) return;
   await cell.until(() => (row.isStream ? row.isUnderWay(cell) : isHeld));

@@ -25,6 +25,7 @@ export class Site {
   relays = [];
   #cleanups = [];
   #cellCount = 0;
+  #other = null;
 
   async start({ hasUsers = true } = {}) {
     await this.startVoter();
@@ -120,6 +121,16 @@ export class Site {
         ? await this.openRelays(ports)
         : [await this.openRelay(this.proxyPort)];
     return new Cell(this, `/t/${++this.#cellCount}-cell/`, relays);
+  }
+
+  /** Returns a cell with the same prefix in a second cluster, which no circumstance disturbs. */
+  async openOtherCell({ prefix }) {
+    if (this.#other === null) {
+      this.#other = new Site();
+      this.#cleanups.push(() => this.#other[Symbol.asyncDispose]());
+      await this.#other.start();
+    }
+    return new Cell(this.#other, prefix, [this.#other.voter]);
   }
 
   /** Starts `cairn ctl`. The result has the output so far, and `done`. */
