@@ -4,7 +4,7 @@
  */
 import { badArguments, type Command, parseUint64 } from "../args/index.ts";
 import type { ControlContext } from "./context.ts";
-import { onlyWith } from "./endpoint-commands.ts";
+import { complain, onlyWith } from "./endpoint-commands.ts";
 import { type Session, withSession } from "./session.ts";
 
 export const moveLeaderCommand: Command<ControlContext> = {
@@ -28,13 +28,22 @@ export const moveLeaderCommand: Command<ControlContext> = {
   },
 };
 
+/** Passes over the endpoints that fail, because a leader is often moved while another member is down. */
 async function leaderEndpoint(session: Session): Promise<{ endpoint: string; leader: bigint }> {
-  for (const endpoint of session.endpoints) {
-    const status = await onlyWith(session, endpoint, (client) =>
-      client.maintenance.status({}, session.bounded),
-    );
-    const leader = status.header?.member_id ?? 0n;
-    if (status.leader === leader) return { endpoint, leader };
+  const { endpoints, context } = session;
+  let hasResponse = false;
+  for (const [index, endpoint] of endpoints.entries()) {
+    try {
+      const status = await onlyWith(session, endpoint, (client) =>
+        client.maintenance.status({}, session.bounded),
+      );
+      const leader = status.header?.member_id ?? 0n;
+      if (status.leader === leader) return { endpoint, leader };
+      hasResponse = true;
+    } catch (error) {
+      if (!hasResponse && index === endpoints.length - 1) throw error;
+      complain(context, `Failed to get the status of endpoint ${endpoint}`, error);
+    }
   }
-  return badArguments(`no leader endpoint given at [${session.endpoints.join(" ")}]`);
+  return badArguments(`no leader endpoint given at [${endpoints.join(" ")}]`);
 }
