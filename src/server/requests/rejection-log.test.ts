@@ -25,14 +25,15 @@ const LOGIN = "/etcdserverpb.Auth/Authenticate";
 const from = (peerAddress = "10.0.0.1:7", token = "secret") => ({ peerAddress, token });
 const put = (key) => ({ key: utf8(key), value: utf8("secret"), lease: 0n });
 
-function open() {
+function open(userName = "ann") {
   const [clock, logger, memory] = [new SimClock(), new RecordingLogger(), { refusedCount: 0 }];
   const access = {
-    userName: () => "ann",
+    userName: () => userName,
     refuse: () => errPermissionDenied,
     refuseUser: (_user, [{ key }]) => (utf8Text(key) === "own" ? null : errPermissionDenied),
   };
-  const log = new RejectionLog({ access, memory, clock, logger });
+  const auth = { user: (name) => (["ann", "b\x1b"].includes(name) ? {} : undefined) };
+  const log = new RejectionLog({ access, auth, memory, clock, logger });
   return { log, clock, logger, memory, fields: () => logger.lines.map(({ fields }) => fields) };
 }
 
@@ -175,3 +176,28 @@ test("expired tokens and the requests of doctor are not remembered", () => {
     log.note(method, doctor, errPermissionDenied);
   expect(log.recent()).toEqual([]);
 });
+
+test("a name that is no user's is logged, but not remembered", () => {
+  const { log, fields } = open("run this");
+  log.note(LOGIN, from(), errAuthFailed, { name: "run this" });
+  log.note(PUT, from(), errPermissionDenied, put("a"));
+  log.note(LOGIN, from(), errTooManyReads, { name: "run this" });
+  expect(fields().map(({ user }) => user)).toEqual(Array(3).fill("run this"));
+  expect(log.recent().map(({ user }) => user)).toEqual(["", "", ""]);
+});
+
+test.each([
+  ["over HTTP without credentials", "", { token: null }, errPermissionDenied, 0],
+  ["over HTTP with the certificate of no user", "browser", { token: null }, errPermissionDenied, 0],
+  ["over HTTP with a user's password", "ann", { token: null }, errPermissionDenied, 1],
+  ["over HTTP with a wrong password", "", { token: null }, errAuthFailed, 1],
+  ["over HTTP at a limit", "", { token: null }, errTooManyReads, 1],
+  ["over gRPC without credentials", "", { token: null, isGrpc: true }, errPermissionDenied, 1],
+])(
+  "of a request %s, doctor learns only if it is no challenge",
+  (_, user, context, error, count) => {
+    const { log } = open(user);
+    log.note(PUT, { ...from(), ...context }, error, put("a"));
+    expect(log.recent()).toHaveLength(count);
+  },
+);

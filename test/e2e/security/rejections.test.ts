@@ -269,10 +269,11 @@ test("only root sees the latest rejections, and they have no key", async () => {
     return (await (await fetch(`${member.url}/debug/vars?reports=own`, { headers })).json())
       .reports;
   };
-  await fetch(`${member.url}/kv/hidden`, { method: "DELETE" });
+  const authorization = `Basic ${btoa("json:hunter2")}`;
+  await fetch(`${member.url}/kv/hidden`, { method: "DELETE", headers: { authorization } });
   expect([await reportsFor("json"), await reportsFor("nobody")]).toEqual([undefined, undefined]);
   const [{ rejections }] = Object.values(await reportsFor("root"));
-  expect(rejections).toContainEqual(expect.objectContaining({ message: LOGIN, user: "nobody" }));
-  expect(rejections).toContainEqual(expect.objectContaining({ message: WRITE, user: "" }));
-  expect(JSON.stringify(rejections)).not.toMatch(/hidden|hunter2/);
+  expect(rejections).toContainEqual(expect.objectContaining({ message: LOGIN, user: "" }));
+  expect(rejections).toContainEqual(expect.objectContaining({ message: WRITE, user: "json" }));
+  expect(JSON.stringify(rejections)).not.toMatch(/hidden|hunter2|nobody/);
 });

@@ -45,9 +45,14 @@ test("a caller without a certificate cannot pass the probe of `endpoint health`"
   await expect(kv.etcd.alarm({ action: "GET" })).rejects.toThrow("user name is empty");
 });
 
-test("the pages that `doctor` tries without being root are not remembered", async () => {
-  for (const path of ["/cluster", "/debug/top"])
+test("HTTP requests without credentials are not remembered", async () => {
+  for (const path of ["/cluster", "/debug/top", "/kv/a", "/kv/", "/watch/a", "/leases"])
     expect((await fetch(plainUrl + path)).ok).toBe(false);
+  for (const [method, path] of [
+    ["PUT", "/kv/a"],
+    ["POST", "/v3/kv/put"],
+  ])
+    expect((await fetch(plainUrl + path, { method, body: '{"key":"YQ=="}' })).ok).toBe(false);
   const { reports } = await page("/debug/vars?reports=own");
   expect(Object.values(reports)[0].rejections).toEqual([]);
 });
@@ -65,4 +70,11 @@ test('a certificate of another CA rules out "All is well", but is no finding', a
     const { code, stdout } = await runOurs({ args }, plainUrl);
     return code === 0 && /m1 rejected .*\nNo check has failed/s.test(stdout);
   });
+});
+
+test("a gRPC call without credentials is remembered", async () => {
+  await using kv = connect(plainUrl, { timeout: WAIT_MS });
+  await expect(kv.etcd.put({ key: "a", value: "" })).rejects.toThrow("user name is empty");
+  const { reports } = await page("/debug/vars?reports=own");
+  expect(JSON.stringify(Object.values(reports)[0].rejections)).toContain("user name is empty");
 });
