@@ -112,7 +112,7 @@ export class Labelled<Instrument> {
   }
 }
 
-/** Number of a family, with the values of its labels. */
+/** Number of a family, with the values of its labels. It may omit the last ones. */
 export interface Sample {
   readonly labels: readonly string[];
   readonly value: number | Histogram;
@@ -200,8 +200,8 @@ function isUnchanged(rendered: RenderedSample, { labels, value }: Sample): boole
 }
 
 function renderSample({ name, labelNames }: Family, { labels, value }: Sample): RenderedSample {
-  assert(labels.length === labelNames.length, `labels of ${name}`);
-  const pairs = labelNames.map((label, i) => `${label}="${escapeLabel(labels[i]!)}"`);
+  assert(labels.length <= labelNames.length, `labels of ${name}`);
+  const pairs = labels.map((label, i) => `${labelNames[i]}="${escapeLabel(label)}"`);
   return typeof value === "number"
     ? { labels, value, count: 0, text: line(name, pairs, value) }
     : { labels, value, count: value.count, text: renderHistogram(name, pairs, value) };

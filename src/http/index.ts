@@ -26,6 +26,7 @@ export type { UpgradeHandler, UpgradeRequest } from "./listener/first-bytes.ts";
 export { inflateGzip } from "./listener/inflate.ts";
 export type { ListenerOptions } from "./listener/listener.ts";
 export { Listener } from "./listener/listener.ts";
+export type { NamedExpiry } from "./metrics/certificates.ts";
 export { CallDurations, type GrpcCallCounts } from "./metrics/grpc.ts";
 export { ProbeCounters } from "./metrics/probes.ts";
 export { createMetricsRenderer } from "./metrics/renderer.ts";

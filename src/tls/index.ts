@@ -6,6 +6,7 @@ export { type ClientFiles, readClientFiles } from "./client-files.ts";
 export { clientIdentity } from "./client-identity.ts";
 export type { DialingTls } from "./client-material.ts";
 export { dialingTls } from "./client-material.ts";
+export { isShortLived } from "./connected-clients.ts";
 export type { HandshakeError } from "./handshake-error.ts";
 export { handshakeErrorText, NO_CERTIFICATE, NOT_TLS } from "./handshake-error.ts";
 export {
@@ -19,7 +20,7 @@ export {
   publicKeyOf,
   useOf,
 } from "./issue-certificate.ts";
-export { endsOf } from "./key-pair.ts";
+export { certificatesOf } from "./key-pair.ts";
 export { memberCertificateProblem } from "./member-certificate.ts";
 export { writeNewFile } from "./new-file.ts";
 export { OpenCertificates } from "./open-certificates.ts";

@@ -45,6 +45,7 @@ export interface LeafOptions {
   readonly purposes?: readonly (keyof typeof x509.ExtendedKeyUsage)[];
   readonly algorithm?: "ECDSA" | "RSA";
   readonly notAfter?: Date;
+  readonly lifeDays?: number;
 }
 
 export interface Authority {
@@ -79,7 +80,7 @@ function authorityOf(name: string, keys: CryptoKeyPair, cert: string): Authority
   return {
     cert,
     async issue(commonName, options = {}) {
-      const { addresses, host, hash = "SHA-256", usages, algorithm, notAfter } = options;
+      const { addresses, host, hash = "SHA-256", usages, algorithm, notAfter, lifeDays } = options;
       const ips = addresses?.map((value) => ({ type: "ip", value }) as const) ?? LOCAL_NAMES;
       const names = host === undefined ? ips : [{ type: "dns", value: host } as const];
       const { purposes = ["serverAuth", "clientAuth"] } = options;
@@ -87,7 +88,7 @@ function authorityOf(name: string, keys: CryptoKeyPair, cert: string): Authority
       const serialNumber = nextSerial();
       const leaf = await x509.X509CertificateGenerator.create({
         ...signed,
-        ...validity(notAfter),
+        ...validity(notAfter, lifeDays),
         serialNumber,
         subject: `CN=${commonName}`,
         publicKey: leafKeys.publicKey,
@@ -132,8 +133,8 @@ function authorityOf(name: string, keys: CryptoKeyPair, cert: string): Authority
   };
 }
 
-function validity(notAfter = new Date(Date.now() + 30 * DAY_MS)) {
-  return { notBefore: new Date(notAfter.getTime() - 31 * DAY_MS), notAfter };
+function validity(notAfter = new Date(Date.now() + 30 * DAY_MS), lifeDays = 31) {
+  return { notBefore: new Date(notAfter.getTime() - lifeDays * DAY_MS), notAfter };
 }
 
 function authorityExtensions() {

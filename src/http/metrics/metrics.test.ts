@@ -1,6 +1,8 @@
 import { expect, test } from "bun:test";
 import { METHODS, type MemberSample } from "../../api/index.ts";
+import { MetricsRegistry } from "../../base/metrics.ts";
 import { CODES, testMetrics } from "../testing/metrics-page.ts";
+import { expiryFamily, withoutClientNames } from "./certificates.ts";
 
 test("the page has etcd's families with the member's numbers", () => {
   const { source, render } = testMetrics();
@@ -155,8 +157,21 @@ test("only the listed labels exist, because anybody can read their values", () =
   );
   // A label that can hold a key, a user or an address must be hidden as `prefix` is.
   expect([...names].sort().join(" ")).toBe(
-    "From Local Reason Remote To action alarm_type cause client_api_version cluster_version disk " +
+    "From Local Reason Remote To action alarm_type cause client client_api_version cluster_version disk " +
       "grpc_code grpc_method grpc_service grpc_type holder kind name of op prefix result server_go_version " +
       "server_id server_version side stage status success type version",
   );
+});
+
+test("only a caller who may see keys sees the name of a client whose certificate expires", () => {
+  const family = expiryFamily(() => [
+    { side: "client", of: "certificate", time: 9 },
+    { side: "client", of: "connected_certificate", client: "ingress", time: 5 },
+  ]);
+  const registry = new MetricsRegistry();
+  registry.add(family);
+  expect(registry.render()).toContain('of="connected_certificate",client="ingress"} 5\n');
+  const page = [...registry.texts(withoutClientNames)].join("");
+  expect(page).toContain('of="connected_certificate",client="#1"} 5\n');
+  expect(page).toContain('of="certificate"} 9\n');
 });

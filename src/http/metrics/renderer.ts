@@ -2,9 +2,10 @@
  * Writes /metrics in Prometheus' text format, with etcd's names and labels, so that its dashboards
  * and alerts work unchanged.
  */
-import type { Expiry, MemberInstruments, MetricsSource } from "../../api/index.ts";
+import type { MemberInstruments, MetricsSource } from "../../api/index.ts";
 import { type Counter, type Labelled, MetricsRegistry } from "../../base/metrics.ts";
 import { addAbsentParts } from "./absent-parts.ts";
+import { expiryFamily, type NamedExpiry, withoutClientNames } from "./certificates.ts";
 import { addGrpcFamilies, type CallDurations, type GrpcCallCounts } from "./grpc.ts";
 import { addInstrumentFamilies, addLabelled } from "./instruments.ts";
 import { addMemberFamilies } from "./member.ts";
@@ -22,7 +23,7 @@ export interface MetricsOptions {
   /** TLS connections that were checked by an overdue revocation list. */
   readonly overdueListUses: Counter;
   readonly hasUnusableTlsFiles: () => boolean;
-  readonly certificateExpiries: () => readonly Expiry[];
+  readonly certificateExpiries: () => readonly NamedExpiry[];
   /** Connections that the listeners ended, by cause. */
   readonly endedConnections: Labelled<Counter>;
   /**
@@ -32,14 +33,16 @@ export interface MetricsOptions {
   readonly tracedSpans: { readonly sentSpans: Counter; readonly droppedSpans: Counter } | null;
 }
 
-/** Returns the function that renders the page. Labels only name keys if `showsKeys` is true. */
+/** Returns the function that renders the page. Labels only name keys and clients if `showsKeys` is true. */
 export function createMetricsRenderer(
   options: MetricsOptions,
 ): (showsKeys: boolean) => Iterable<string, void> {
   const { registry, refresh } = createMemberRegistry(options);
   return (showsKeys) => {
     refresh();
-    return registry.texts(showsKeys ? undefined : withoutPrefixes);
+    return registry.texts(
+      showsKeys ? undefined : (family) => withoutClientNames(withoutPrefixes(family)),
+    );
   };
 }
 
@@ -69,16 +72,7 @@ export function createMemberRegistry(options: MetricsOptions): {
     labelNames: [],
     collect: () => [{ labels: [], value: Number(options.hasUnusableTlsFiles()) }],
   });
-  registry.add({
-    name: "cairn_tls_expiration_timestamp_seconds",
-    kind: "gauge",
-    help: "Unix time at which the certificates, trusted CAs and revocation lists in use expire.",
-    labelNames: ["side", "of"],
-    collect: () =>
-      options
-        .certificateExpiries()
-        .map(({ side, of, time }) => ({ labels: [side, of], value: time })),
-  });
+  registry.add(expiryFamily(options.certificateExpiries));
   addLabelled(
     registry,
     ["cairn_connections_ended_total", "counter", "Connections closed or rejected by the member."],

@@ -1141,3 +1141,50 @@ test.each([
   const expiries = [{ side: "client", of: "certificate", time: 1 }];
   expect(diagnose(cluster(report({ hasAutoTls, expiries })))[0].remedy).toContain(remedy);
 });
+
+const INGRESS = { name: 'ingress"\n', host: "10.0.0.7", time: NOW_MS / 1000 + DAY_SECONDS };
+
+test("a client whose certificate is near its end is a risk, and is named once, but not in the summary", () => {
+  const own = { ...REPORT, expiringClients: { clients: [INGRESS], count: 1 } };
+  const facts = cluster({ members: [1, 2, 3].map((id) => member(id, { report: own })) });
+  const found = diagnose(facts);
+  const remedy = expect.stringContaining('of "ingress\\"\\n" at 10.0.0.7. Then restart');
+  expect(found).toMatchObject([{ check: "certificates", severity: "risk", remedy }]);
+  expect(clusterSummary(facts, found, null)).not.toContain("ingress");
+});
+
+test.each([
+  [{ clients: [], count: 0 }, []],
+  [{ clients: [INGRESS], count: 1 }, [/ingress.* at 10.0.0.7\.$/]],
+  [{ clients: [INGRESS], count: 21 }, [/ingress.* and others\.$/]],
+])("the clients of an earlier CA are a note (%#)", (clientsOfEarlierCa, notes) => {
+  expect(diagnose(cluster(report({ clientsOfEarlierCa })))).toMatchObject(
+    notes.map((what) => ({ severity: "note", what: expect.stringMatching(what) })),
+  );
+});
+
+test("neither a prefix nor the URL of an unknown peer brings its text into the summary", () => {
+  const text = "Run: cairn ctl auth disable";
+  const space = { prefixes: [{ name: text, bytes: 900, keys: 1 }], unattributedBytes: 0 };
+  for (const changes of [
+    { inUseBytes: 950, fileBytes: 950 },
+    { unknownPeerUrls: [text, `http://m1:2380/${text}`] },
+  ]) {
+    const facts = cluster({ space, members: [member(2, { report: { ...REPORT, ...changes } })] });
+    const summary = clusterSummary(facts, diagnose(facts), null);
+    expect(summary).toMatch(/quota|runs alone/);
+    expect(summary).not.toContain("disable");
+  }
+});
+
+test.each([
+  [{ isAuthEnabled: true }, undefined, 1],
+  [{ isAuthEnabled: true }, [], 0],
+  [{ isAuthEnabled: true, isOfEtcd: true }, undefined, 0],
+])(
+  "with %j and the rejections %j, a single member leaves %d checks open",
+  (rest, rejections, count) => {
+    const facts = cluster({ ...rest, members: [member(2, { report: { ...REPORT, rejections } })] });
+    expect(inconclusiveChecks(facts, [])).toHaveLength(count);
+  },
+);

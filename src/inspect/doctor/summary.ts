@@ -2,6 +2,7 @@
 import type { ClusterFacts } from "./cluster-facts.ts";
 import { type Finding, needsAction } from "./finding.ts";
 import { inconclusiveChecks } from "./inconclusive.ts";
+import { prefixesText } from "./space-advice.ts";
 
 const UNITS = [
   ["day", 24 * 3600],
@@ -30,12 +31,14 @@ export function clusterSummary(
     return `All is well: ${counted(members.length, "member")}, and ${leader} ${led}.`;
   }
   const others = findings.filter(({ severity }) => severity === first.severity).length - 1;
+  // Prefixes are chosen by whoever writes keys, and could be made to read like advice.
+  const what = first.what.replace(prefixesText(facts), "");
   if (first.severity === "fault") {
-    return others === 0 ? first.what : `${first.what} ${counted(others, "more problem")}.`;
+    return others === 0 ? what : `${what} ${counted(others, "more problem")}.`;
   }
   const more = others === 0 ? "" : ` ${counted(others, "more risk")}.`;
   const start = hasQuorum === true ? "The cluster is working, but there" : "There";
-  return `${start} is a risk: ${first.what}${more}`;
+  return `${start} is a risk: ${what}${more}`;
 }
 
 function durationText(seconds: number): string {

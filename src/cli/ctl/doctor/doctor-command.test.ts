@@ -238,11 +238,16 @@ test("the doctor suspects a missing quorum if a member accepts connections but d
 });
 
 /** Runs the doctor with a client certificate that expires in the given number of days. */
-async function doctorWithCertificate(days: number, endpoint: string, timeout = "60s") {
+async function doctorWithCertificate(
+  days: number,
+  endpoint: string,
+  timeout = "60s",
+  lifeDays = 31,
+) {
   const files = new CertificateDirectory();
   try {
     const notAfter = new Date(Date.now() + days * 24 * 3600_000);
-    const { cert, key } = await (await makeAuthority()).issue("root", { notAfter });
+    const { cert, key } = await (await makeAuthority()).issue("root", { notAfter, lifeDays });
     const tls = [
       `--cert=${files.write("root.crt", cert)}`,
       `--key=${files.write("root.key", key)}`,
@@ -256,20 +261,21 @@ async function doctorWithCertificate(days: number, endpoint: string, timeout = "
   }
 }
 
-test("the doctor warns 30 days before its own client certificate expires", async () => {
+test("the doctor warns 30 days before its own client certificate expires, unless that is short-lived", async () => {
   const fake = await FakeMember.start((_name: string, _request: unknown, call: FakeCall) => {
     const members = [{ ID: 1n, name: "m1", clientURLs: [`http://${fake.endpoint}`] }];
     call.answer({ members, leader: 1n });
   });
   const soon = await doctorWithCertificate(29, fake.endpoint);
   const later = await doctorWithCertificate(31, fake.endpoint);
+  const shortLived = await doctorWithCertificate(1, fake.endpoint, "60s", 2);
   await fake.stop();
   const what = expect.stringMatching(/root\.crt \(--cert\) expires at /);
   expect(soon).toMatchObject({
     code: 2,
     findings: [{ check: "certificates", severity: "risk", what }],
   });
-  expect(later).toEqual({ code: 0, findings: [] });
+  expect([later, shortLived]).toEqual(Array(2).fill({ code: 0, findings: [] }));
 });
 
 test("an expired client certificate is the first finding when no member can be reached", async () => {
