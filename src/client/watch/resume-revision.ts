@@ -17,7 +17,7 @@ export function resumeRevision(next: number, response: WatchResponse): number {
 
 /**
  * Returns the cluster's revision according to a response, or 0 if it does not tell. When etcd's proxy joins a watch to
- * another one, its confirmation has no cluster ID and repeats the start revision, which the cluster need not have reached.
+ * another one, its confirmation has no cluster ID and repeats the start revision, which may lie in the future.
  */
 export function shownRevision(
   start: number | undefined,

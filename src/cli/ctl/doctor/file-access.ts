@@ -21,7 +21,10 @@ export function accessProblemOf(paths: MemberPaths): string | null {
       const stats = statSync(path);
       if (user === null || permits(stats, user, need)) continue;
       const mode = (stats.mode & 0o777).toString(8);
-      return `${path} belongs to user ${stats.uid} and has mode ${mode}, but the member probably runs as user ${user.uid}`;
+      return (
+        `${path} belongs to user ${stats.uid} and has mode ${mode}, ` +
+        `but the member probably runs as user ${user.uid}`
+      );
     }
     return null;
   } catch (error) {
