@@ -71,6 +71,11 @@ test("watch-latency hears every event of every put", async () => {
   );
   expect(report).toMatchObject({ missing_events: 0, puts: { latency: { count: 50 } } });
   expect(report.events.count).toBe(50 * 12);
+  const body = JSON.stringify({ key: btoa("\0"), range_end: btoa("\0") });
+  const { kvs } = await (
+    await fetch(`${member!.url}/v3/kv/range`, { method: "POST", body })
+  ).json();
+  for (const { key } of kvs) expect(atob(key)).toStartWith("/cairn-bench/");
 });
 
 test("TLS with a client certificate", async () => {

@@ -19,6 +19,7 @@ import {
   KEY_FLAGS,
   keyChoice,
   LOAD_FLAGS,
+  LOAD_PREFIX,
   loadPlan,
   VALUE_BYTES_MAX,
   VALUE_FLAG,
@@ -33,7 +34,9 @@ const LIMIT_MAX = Number.MAX_SAFE_INTEGER;
 export const putCommand: Command<BenchContext> = {
   name: "put",
   short: "Benchmarks put requests",
-  long: "Sends put requests and reports their latency and throughput.",
+  long:
+    "Sends put requests and reports their latency and throughput. The keys remain for `bench range`.\n" +
+    `To delete them, run "cairn ctl del --prefix ${LOAD_PREFIX}".`,
   flags: [...CONNECTION_FLAGS, ...LOAD_FLAGS, ...KEY_FLAGS, VALUE_FLAG],
   run: (context, flags) =>
     runLoad(context, flags, "put", () =>

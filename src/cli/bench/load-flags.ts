@@ -6,6 +6,8 @@ import type { LoadPlan } from "./load/load-run.ts";
 import type { KeyChoice } from "./load/request-source.ts";
 import { badFlag, boundedNumber, countFlag } from "./number-flags.ts";
 
+/** Keeps the keys of put, range and txn apart from those of applications. */
+export const LOAD_PREFIX = "/cairn-bench/keys/";
 export const RATE_MAX = 10_000_000;
 export const KEY_BYTES_MAX = 1 << 20;
 export const VALUE_BYTES_MAX = 16 << 20;
@@ -34,7 +36,7 @@ export const LOAD_FLAGS: readonly FlagSpec[] = [
 ];
 
 export const KEY_FLAGS: readonly FlagSpec[] = [
-  sizeFlag("key-size", "size of a key in bytes", 8),
+  sizeFlag("key-size", `size of a key in bytes, after the prefix ${LOAD_PREFIX}`, 8),
   countFlag("key-space-size", "number of different keys", 1),
   boolFlag("sequential-keys", "use the keys sequentially instead of at random"),
 ];
@@ -64,5 +66,6 @@ export function keyChoice(flags: FlagSet, random: () => number): KeyChoice {
   if (String(keySpaceSize - 1).length > keyBytes) {
     badFlag(`--key-size ${keyBytes} is too small for ${keySpaceSize} different keys`);
   }
-  return { keyBytes, keySpaceSize, isSequential: flags.flag("sequential-keys"), random };
+  const isSequential = flags.flag("sequential-keys");
+  return { prefix: LOAD_PREFIX, keyBytes, keySpaceSize, isSequential, random };
 }

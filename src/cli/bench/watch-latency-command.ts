@@ -2,7 +2,7 @@
 import { boolFlag, type Command, type FlagSet, sizeFlag } from "../args/index.ts";
 import { CONNECTION_FLAGS, CONNECTIONS_MAX, targetOf } from "./connection-flags.ts";
 import { ASCII_FLAG, type BenchContext, styleOf } from "./context.ts";
-import { type WatchPlan, WatchRun } from "./load/watch-run.ts";
+import { WATCH_PREFIX, type WatchPlan, WatchRun } from "./load/watch-run.ts";
 import { KEY_BYTES_MAX, RATE_MAX, VALUE_BYTES_MAX } from "./load-flags.ts";
 import { badFlag, boundedNumber, countFlag } from "./number-flags.ts";
 import { watchJson, watchReportText } from "./report/watch-report.ts";
@@ -28,7 +28,7 @@ export const watchLatencyCommand: Command<BenchContext> = {
       "puts per second (0: send each put as soon as the previous one completes)",
       100,
     ),
-    sizeFlag("key-size", "size of the watched key in bytes", 32),
+    sizeFlag("key-size", `size of the watched key in bytes, after the prefix ${WATCH_PREFIX}`, 32),
     sizeFlag("val-size", "size of a value in bytes, at least 8", 32),
     boolFlag("prev-kv", "request the previous value with each event"),
     boolFlag("json", "print the report as JSON"),

@@ -1,4 +1,5 @@
 /** A member with the pods of a large Kubernetes cluster, which API servers read in full when they start. */
+
 import { readdirSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { Lister, type ListMethod } from "../../../src/cli/bench/kubernetes/lister.ts";
@@ -6,6 +7,7 @@ import { API_SERVERS } from "../../../src/cli/bench/kubernetes/model.ts";
 import { Store } from "../../../src/cli/bench/kubernetes/store.ts";
 import { connectTo } from "../../../src/cli/bench/load/connection-set.ts";
 import { ErrorCounts } from "../../../src/cli/bench/load/error-counts.ts";
+import { LOAD_PREFIX } from "../../../src/cli/bench/load-flags.ts";
 import { BunClock } from "../../../src/io/bun/index.ts";
 import type { Cluster } from "./cluster.ts";
 import { anonymousMiB, runPuts, TIMEOUT_MS } from "./everyday.ts";
@@ -23,7 +25,7 @@ export async function readPods(cluster: Cluster, scale: number): Promise<Figures
   const method = await store.findListMethod().finally(() => store.close());
   await runPuts(cluster, [
     ...[`--total=${PODS * scale}`, `--key-space-size=${PODS * scale}`, "--sequential-keys"],
-    ...["--key-size=64", "--val-size=10000", "--conns=4", "--clients=32"],
+    ...[`--key-size=${64 - LOAD_PREFIX.length}`, "--val-size=10000", "--conns=4", "--clients=32"],
   ]);
   await Bun.sleep(PAUSE_MS * scale);
   let peakMiB = anonymousMiB(cluster);

@@ -1,5 +1,7 @@
 import { expect, test } from "bun:test";
 import { decodePutRequest, decodeRangeRequest, decodeTxnRequest } from "../../../api/index.ts";
+import { FlagSet } from "../../args/index.ts";
+import { KEY_FLAGS, keyChoice } from "../load-flags.ts";
 import {
   digitsAt,
   fixedRangeSource,
@@ -36,6 +38,18 @@ test("puts walk through the key space in order, or take keys at random", () => {
   expect(keys).toEqual(["00000", "00001", "00002", "00003", "00000", "00001"]);
   const random = putSource({ ...KEYS, isSequential: false }, 0);
   expect(text(decodePutRequest(body(random.next(0, 0))).key)).toBe("00003");
+});
+
+test("the commands write and read the same keys, under their own prefix", () => {
+  const flags = new FlagSet(KEY_FLAGS);
+  flags.parse([]);
+  const keys = keyChoice(flags, () => 0);
+  const requests = [
+    decodePutRequest(body(putSource(keys, 8).next(0, 0))),
+    decodeTxnRequest(body(txnSource(keys, 8, 1).next(0, 0))).success[0].request_put,
+    decodeRangeRequest(body(rangeSource(keys, {}).next(0, 0))),
+  ];
+  for (const { key } of requests) expect(text(key)).toBe("/cairn-bench/keys/00000000");
 });
 
 test("the operations of a txn have different keys", () => {

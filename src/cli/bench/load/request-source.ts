@@ -12,6 +12,7 @@ import {
   type RangeRequestInit,
 } from "../../../api/index.ts";
 import { assert } from "../../../base/assert.ts";
+import { concatBytes, utf8 } from "../../../base/bytes.ts";
 
 export interface RequestSource {
   readonly path: string;
@@ -28,6 +29,8 @@ export interface RequestSource {
 }
 
 export interface KeyChoice {
+  /** Precedes the `keyBytes` digits of each key. */
+  readonly prefix?: string;
   readonly keyBytes: number;
   readonly keySpaceSize: number;
   readonly isSequential: boolean;
@@ -120,9 +123,12 @@ function keyedSource(
   encode: (key: Uint8Array) => Uint8Array,
 ): RequestSource {
   const { keyBytes, keySpaceSize } = keys;
-  const bytes = encode(new Uint8Array(keyBytes));
-  // Two encodings with different keys differ exactly at the positions of the keys.
-  const offsets = differences(bytes, encode(new Uint8Array(keyBytes).fill(1)));
+  const prefix = utf8(keys.prefix ?? "");
+  const encodeFilled = (fill: number): Uint8Array =>
+    encode(concatBytes([prefix, new Uint8Array(keyBytes).fill(fill)]));
+  const bytes = encodeFilled(0);
+  // Two encodings with different keys differ exactly at the positions of the digits.
+  const offsets = differences(bytes, encodeFilled(1));
   return {
     path,
     next(index) {

@@ -14,6 +14,8 @@ import { type CallListener, ConnectionSet, connectTo, type Target } from "./conn
 import { type LoadResult, LoadRun } from "./load-run.ts";
 import { digitsAt, envelope, numberedPutSource } from "./request-source.ts";
 
+export const WATCH_PREFIX = "/cairn-bench/watch/";
+
 export interface WatchPlan {
   readonly connections: number;
   readonly streams: number;
@@ -58,8 +60,8 @@ export class WatchRun implements CallListener {
   constructor(target: Target, plan: WatchPlan, clock: Clock) {
     this.#plan = plan;
     // The key is unique to this run, so that watchers see no events of another run.
-    const name = `bench-watch-${process.pid}-${Date.now()}`;
-    this.#key = Buffer.from(name.padEnd(plan.keyBytes, "-").slice(-plan.keyBytes));
+    const name = `${process.pid}-${Date.now()}`;
+    this.#key = Buffer.from(WATCH_PREFIX + name.padEnd(plan.keyBytes, "-").slice(-plan.keyBytes));
     this.#putStartMs = new Float64Array(plan.putTotal);
     this.#assemblers = Array.from({ length: plan.streams }, () => new MessageAssembler());
     const connections = Math.min(plan.connections, plan.streams);
