@@ -195,7 +195,14 @@ export const security = [
   row("cipher-suites", "public", "list", "", "Allowed TLS cipher suites, by their Go names."),
   row("tls-min-version", "public", "string", "TLS1.2", "Minimum TLS version: TLS1.2 or TLS1.3."),
   row("tls-max-version", "public", "string", "", "Maximum TLS version: TLS1.2 or TLS1.3."),
-  row("cors", "public", "origins", "*", "Origins from which browsers may send requests."),
+  row(
+    "cors",
+    "public",
+    "origins",
+    "*",
+    "Origins from which browsers may send requests. If it is not set and authentication is off, " +
+      "only the member's own pages and those on localhost may.",
+  ),
   row(
     "host-whitelist",
     "public",

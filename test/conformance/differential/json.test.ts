@@ -291,4 +291,8 @@ const streamCases: Cases = {
   },
 };
 
-differentialArea("json", { ...routeCases, ...protocolCases, ...streamCases });
+differentialArea(
+  "json",
+  { ...routeCases, ...protocolCases, ...streamCases },
+  { flags: ["--cors=*"] },
+);

@@ -90,9 +90,10 @@ export const newerDivergences: readonly Divergence[] = [
   {
     id: "cors-websocket",
     section: "latest",
-    topic: "A WebSocket from an origin that `--cors` excludes",
-    etcd: "Accepted, so the page can read keys",
-    cairn: "The handshake gets status 403, unless the origin is the member's own host",
+    topic:
+      "WebSockets and, without authentication, requests of [foreign pages](../guides/http.md#browsers-and-proxies)",
+    etcd: "Accepted",
+    cairn: "Get status 403, unless `--cors` allows them",
   },
   {
     id: "directories-of-3.5",
