@@ -33,7 +33,8 @@ You can configure a member with flags, environment variables or a configuration 
 - the line \`data-dir: /var/lib/etcd\` in the file that \`--config-file\` names
 
 Setting both a flag and its environment variable is an error. If you use a configuration file, all other flags and environment variables
-are ignored. Lists are comma-separated. If a flag is repeated, the last value wins, except for \`--feature-gates\`, whose values accumulate.
+are ignored. A member does not start if it would lack a protection, such as client certificates or an archive, that an ignored setting requests.
+Lists are comma-separated. If a flag is repeated, the last value wins, except for \`--feature-gates\`, whose values accumulate.
 
 A size is a number of bytes, or has the unit K, M, G or T. Units are powers of 1024, so \`8G\`, \`8GB\`, \`8Gi\` and \`8GiB\` are equal, and \`1.5G\` is
 \`1536M\`. The commands read sizes in the same way, except that \`bench disk --rw\` follows fio, for which \`1MiB\` is a million bytes.
@@ -74,8 +75,6 @@ The file must be UTF-8, and follows etcd's format:
   A single string with commas is ambiguous, so these keys and \`audit-log-users\` reject it.
 - To set a revocation list, use \`CRLFile\` in the section \`ClientTLSInfo\` or \`PeerTLSInfo\`. \`AllowedCN\` and \`AllowedHostname\` are rejected
   in those two sections; use \`allowed-cn\` and \`allowed-hostname\` in the TLS sections instead.
-- A TLS flag such as \`trusted-ca-file\`, \`client-cert-auth\`, \`client-crl-file\` or \`peer-cert-allowed-cn\` has **no effect** as a top-level key,
-  so it does not restrict access. etcd ignores such a key silently, whereas cairn logs a warning that names the correct section and key.
 - An empty list of URLs, hosts or log outputs selects the default. To disable a listener, use flags instead of a file, and give the
   listener's flag an empty value.
 - etcd 3.7 does not read \`experimental-*\`, \`raft-*\` or v2 API keys from a file. cairn does read these keys. If one has an invalid value,

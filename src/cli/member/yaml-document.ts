@@ -1,8 +1,20 @@
 /** First document of a YAML text, with the line number of each key. */
-import { isMap, isScalar, LineCounter, parseAllDocuments, visit, type YAMLMap } from "yaml";
+import {
+  type Document,
+  isMap,
+  isNode,
+  isScalar,
+  LineCounter,
+  parseAllDocuments,
+  visit,
+  type YAMLMap,
+} from "yaml";
 
 export class YamlDocument {
   readonly value: unknown;
+  /** Contents of the further documents of the text, which are ignored. */
+  readonly laterValues: readonly unknown[];
+  readonly #document: Document | undefined;
   readonly #root: unknown;
   readonly #lines: LineCounter;
   readonly #text: string;
@@ -12,7 +24,7 @@ export class YamlDocument {
     this.#lines = new LineCounter();
     // A single carriage return also ends a line in YAML, which the library does not know.
     this.#text = text.replace(/\r(?!\n)/g, "\n");
-    const [document] = parseAllDocuments(this.#text, {
+    const [document, ...later] = parseAllDocuments(this.#text, {
       lineCounter: this.#lines,
       merge: true,
       prettyErrors: false,
@@ -30,6 +42,8 @@ export class YamlDocument {
       },
     });
     this.value = document?.toJS() ?? null;
+    this.laterValues = later.map((each) => ignoredValue(each.contents, each));
+    this.#document = document;
     this.#root = document?.contents;
   }
 
@@ -61,7 +75,10 @@ export class YamlDocument {
   }
 
   /** Returns the keys that are ignored because a later key in the same mapping has their name. */
-  repeatedKeys(node: unknown = this.#root, path: string = ""): { key: string; line: number }[] {
+  repeatedKeys(
+    node: unknown = this.#root,
+    path: string = "",
+  ): { key: string; line: number; value: unknown }[] {
     if (!isMap(node)) return [];
     return node.items.flatMap((pair) => {
       // Several merge keys all take effect.
@@ -69,12 +86,22 @@ export class YamlDocument {
       const key = path + pair.key.value;
       if (pairOf(node, pair.key.value) === pair)
         return this.repeatedKeys(pair.value ?? null, `${key}.`);
-      return [{ key, line: this.#lineAt(pair.key.range?.[0] ?? 0) }];
+      const value = ignoredValue(pair.value, this.#document!);
+      return [{ key, line: this.#lineAt(pair.key.range?.[0] ?? 0), value }];
     });
   }
 
   #lineAt(offset: number): number {
     return this.#lines.linePos(offset).line;
+  }
+}
+
+/** Returns null for a node that is invalid or contains itself, which is no error in a part that is ignored. */
+function ignoredValue(node: unknown, document: Document): unknown {
+  try {
+    return isNode(node) ? JSON.parse(JSON.stringify(node.toJS(document))) : null;
+  } catch {
+    return null;
   }
 }
 

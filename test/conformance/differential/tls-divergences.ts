@@ -71,7 +71,7 @@ export const tlsDivergences: readonly Divergence[] = [
     topic: "`--auto-tls`, `--peer-auto-tls`",
     etcd: "Generate a P-521 key, and silently disable client certificate verification",
     cairn:
-      "Generate a P-256 key, which makes handshakes much faster, and log each flag that has no effect. " +
+      "Generate a P-256 key, which makes handshakes much faster, and reject flags that verify certificates. " +
       "etcd's generated keys and certificates stay in use",
   },
   {
