@@ -79,7 +79,6 @@ const WHILE_STALLED: readonly Operation[] = [
   "Restore",
   "Watch",
   "LeaseKeepAlive",
-  "LeaseLeases",
 ];
 
 const STATES = {
