@@ -13,6 +13,7 @@ import {
   type UnaryCall,
 } from "../../api/index.ts";
 import { AuthWorld, secured } from "../testing/auth-world.ts";
+import { TEST_AUTH } from "../testing/stand-ins.ts";
 
 const NO_PASSWORD = { no_password: true };
 
@@ -104,6 +105,24 @@ describe("while authentication is on", () => {
       const login = world.call((call) => auth.authenticate({ name: "ann", password }, call));
       expect(login.error).toBe(errAuthFailed);
     }
+  });
+
+  test("nobody logs in as a user who was added with an empty password", () => {
+    const world = secured();
+    world.addUser("bob", "", "writer", world.login("root", "secret"));
+    const login = world.call((call) =>
+      world.auth.authenticate({ name: "bob", password: "" }, call),
+    );
+    expect(login.error).toBe(errAuthFailed);
+  });
+
+  test.each([false, true])("root's password may be empty only with certificates (%p)", (trusts) => {
+    const world = new AuthWorld({ auth: { ...TEST_AUTH, trustsCertificateNames: trusts } }).start();
+    const { error } = world.call((call) =>
+      world.auth.userAdd({ name: "root", password: "" }, call),
+    );
+    expect(error?.message).toEqual(trusts ? undefined : expect.stringContaining("root is empty"));
+    expect(world.member.state.auth.user("root")?.passwordHash.length).toBe(trusts ? 0 : undefined);
   });
 
   test("only root changes users, and root cannot be taken away", () => {

@@ -9,6 +9,7 @@ import {
   encodeRangeRequest,
   errPermissionDenied,
   errUserEmpty,
+  GrpcCode,
   PermissionType,
   ProtoWriter,
   type PutResponseInit,
@@ -20,7 +21,8 @@ import { STEP_UNITS } from "../../base/budget.ts";
 import { utf8 } from "../../base/bytes.ts";
 import { MEMBER_ITSELF } from "../../state/auth/index.ts";
 import { CommandKind } from "../../state/machine/index.ts";
-import { AuthWorld, secured } from "../testing/auth-world.ts";
+import { AuthWorld, SIGNED_TOKENS, secured } from "../testing/auth-world.ts";
+import { TEST_AUTH } from "../testing/stand-ins.ts";
 import { newTestCall, type TestCall, TestStream } from "../testing/test-call.ts";
 import { FakeWatchCall } from "../watch/testing/watch-fixture.ts";
 
@@ -174,4 +176,61 @@ describe("long answers", () => {
     stream.drain();
     expect([stream.messages.length, stream.error]).toEqual([1, errUserEmpty]);
   });
+});
+
+describe.each([
+  ["simple tokens", {}],
+  ["JWTs", SIGNED_TOKENS],
+])("with %s, a changed password", (_, options) => {
+  const change = (world, name, password) => {
+    const root = { token: world.login("root", "secret") };
+    const request = { name, password, hashedPassword: "" };
+    world.call((call) => world.auth.userChangePassword(request, call), root);
+  };
+
+  test.each(["new", ""])("%j ends the user's watches, so that clients resume", (word) => {
+    const world = secured(options);
+    const own = openWatch(world, world.login("ann", "word"));
+    const other = openWatch(world, world.login("root", "secret"));
+    change(world, "ann", word);
+    putAsMember(world, "a/1");
+    world.run();
+    expect([own.take(), own.error?.code]).toEqual([[], GrpcCode.Unavailable]);
+    expect(other.take().map(textOf)).toEqual(["1 events"]);
+  });
+
+  test("ends the user's waiting locks, campaigns and observers, and leaves the holder", async () => {
+    const world = secured(options);
+    const { lock, election } = world.member.services;
+    const token = world.login("ann", "word");
+    const request = { name: utf8("a"), lease: 0n, value: utf8("") };
+    const [holder, locker, candidate] = [0, 1, 2].map(() => newTestCall({ token }));
+    const observer = new TestStream(Infinity, false, token);
+    lock.lock(request, holder);
+    await world.settle();
+    lock.lock(request, locker);
+    election.campaign(request, candidate);
+    election.observe(request, observer);
+    await world.settle();
+    expect(world.member.state.store.keyCount()).toBe(3);
+    change(world, "ann", "new");
+    await world.settle();
+    for (const { error } of [locker, candidate, observer])
+      expect(error?.code).toBe(GrpcCode.Unavailable);
+    expect([holder.error, world.member.state.store.keyCount()]).toEqual([null, 1]);
+    world.stop();
+  });
+});
+
+test("a changed password does not end the watch of a certificate", () => {
+  const world = secured({ auth: { ...TEST_AUTH, trustsCertificateNames: true } });
+  const watch = new FakeWatchCall(Infinity, { peerName: "ann" });
+  world.member.services.watch.watch(watch, watch);
+  watch.request({ create_request: RANGE });
+  watch.take();
+  const root = { token: world.login("root", "secret") };
+  world.call((call) => world.auth.userChangePassword({ name: "ann", password: "new" }, call), root);
+  putAsMember(world, "a/1");
+  world.run();
+  expect(watch.take().map(textOf)).toEqual(["1 events"]);
 });

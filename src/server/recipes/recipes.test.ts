@@ -301,7 +301,7 @@ test.each(["lock", "campaign"])(
     await world.settle();
     expect(retry.response).not.toBeNull();
     expect(world.member.state.lessor.leaseOf(utf8("a/2"))).toBe(2n);
-    expect(first.response).toEqual(retry.response);
+    expect(first.error.message).toContain("the password was changed");
     world.stop();
   },
 );

@@ -26,12 +26,13 @@ import {
   takePlace,
 } from "../../client/index.ts";
 import type { Clock } from "../../io/index.ts";
+import { type Access, errPasswordChanged } from "../access/access.ts";
 
 export interface RecipeParts {
   readonly stall: { readonly cause: string | null };
   readonly services: Services;
   readonly clock: Clock;
-  readonly access: { userName(context: CallContext): string };
+  readonly access: Pick<Access, "userName" | "whenPasswordChanges">;
   readonly lessor: { keysOf(lease: bigint): Iterable<Uint8Array> };
 }
 
@@ -53,11 +54,12 @@ const LEASE_TTL_SECONDS = 60;
 const LEAVE_UNITS = 100;
 
 /**
- * Runs `work`, whose signal aborts when the client goes away or the member shuts down. An error is the answer to the
- * call. It is sent after the work has cleaned up, so that the cleanup cannot remove the key of the client's retry.
+ * Runs `work`, whose signal aborts when the client goes away, its password is changed or the member shuts down. An
+ * error is the answer to the call. It is sent after the work has cleaned up, so that the cleanup cannot remove the key
+ * of the client's retry.
  */
 export function serveRecipe(
-  { services, clock, stall }: RecipeParts,
+  { services, clock, stall, access }: RecipeParts,
   call: ServedCall,
   work: (client: EtcdClient, signal: AbortSignal) => Promise<void>,
 ): void {
@@ -71,15 +73,20 @@ export function serveRecipe(
   const { shutdownHooks } = call.context;
   const shutDown = (): void => left.abort();
   shutdownHooks?.add(shutDown);
+  const forget = access.whenPasswordChanges(call.context, () => left.abort(errPasswordChanged));
   const client = new EtcdClient(new MemberCaller(services, clock, call.context));
   work(client, left.signal)
     .catch((error) => {
       if (!(error instanceof EtcdError)) throw error;
       if (isClientGone) return;
-      if (left.signal.aborted && error === errContextCanceled) call.fail(errStopped);
+      if (left.signal.reason === errPasswordChanged) call.fail(errPasswordChanged);
+      else if (left.signal.aborted && error === errContextCanceled) call.fail(errStopped);
       else call.fail(new RelayedError(error));
     })
-    .finally(() => shutdownHooks?.delete(shutDown));
+    .finally(() => {
+      shutdownHooks?.delete(shutDown);
+      forget();
+    });
 }
 
 /**

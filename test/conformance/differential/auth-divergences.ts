@@ -15,7 +15,7 @@ export const authDivergences: readonly Divergence[] = [
   {
     id: "watch-after-revocation",
     section: "users",
-    topic: "Open watches of a user whose permission is revoked",
+    topic: "Open watches of a user whose permission is revoked or password changed",
     etcd: "Continue",
     cairn:
       "End before the next change is delivered. The user's range streams and snapshot downloads " +

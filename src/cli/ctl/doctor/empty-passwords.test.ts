@@ -8,13 +8,19 @@ long.test(
     await using member = await startControlMember();
     const { run } = member;
     const warned = { code: 0, stderr: expect.stringMatching(/^Warning: the password is empty/) };
-    for (const user of ["root --interactive=false", "ops:", "guest:"]) {
-      expect(await run(`etcdctl user add ${user}`)).toMatchObject(warned);
-    }
-    for (const user of ["admin:a", "app:a", "machine --no-password"]) {
+    expect(await run("etcdctl user add new:")).toMatchObject(warned);
+    // A zero byte has the hash that etcd and earlier releases stored for an empty password.
+    for (const user of [
+      "root:\0",
+      "ops:\0",
+      "guest:\0",
+      "admin:a",
+      "app:a",
+      "machine --no-password",
+    ]) {
       expect(await run(`etcdctl user add ${user}`)).toMatchObject({ code: 0, stderr: "" });
     }
-    for (const user of ["root", "ops", "admin", "machine"])
+    for (const user of ["root", "ops", "new", "admin", "machine"])
       await run(`etcdctl user grant-role ${user} root`);
     await run("etcdctl auth enable");
     const reported = async (user) => {
