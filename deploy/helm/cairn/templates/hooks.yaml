@@ -59,7 +59,7 @@
 {{- end }}
 {{- if $secrets }}
   {{- $own := merge (dict "resourceNames" $secrets) $change $onSecrets }}
-  {{- $prepare = append $prepare (merge (dict "verbs" (list "get" "create")) $own) }}
+  {{- $prepare = append $prepare (merge (dict "verbs" (list "get" "patch" "create")) $own) }}
   {{- $finish = append $finish $own }}
 {{- end }}
 
