@@ -1,6 +1,6 @@
 /**
  * Routes of the JSON gateway: HTTP paths, which are always used with POST, and their gRPC paths in
- * etcd 3.7.
+ * etcd 3.7. Only cairn has those for the history.
  */
 export const ROUTES: readonly (readonly [path: string, method: string])[] = [
   ["/v3/kv/range", "/etcdserverpb.KV/Range"],
@@ -8,6 +8,8 @@ export const ROUTES: readonly (readonly [path: string, method: string])[] = [
   ["/v3/kv/deleterange", "/etcdserverpb.KV/DeleteRange"],
   ["/v3/kv/txn", "/etcdserverpb.KV/Txn"],
   ["/v3/kv/compaction", "/etcdserverpb.KV/Compact"],
+  ["/v3/history/key", "/cairnpb.History/KeyHistory"],
+  ["/v3/history/revision", "/cairnpb.History/RevisionAt"],
   ["/v3/watch", "/etcdserverpb.Watch/Watch"],
   ["/v3/lease/grant", "/etcdserverpb.Lease/LeaseGrant"],
   ["/v3/lease/revoke", "/etcdserverpb.Lease/LeaseRevoke"],

@@ -194,7 +194,7 @@ test("a user without a password keeps writing while other users change", async (
 
 test("administration through the gateway needs a token, even with root's certificate", async () => {
   const caller = { tls: certificates.root };
-  const DATA = /\.(?:KV\/(?!Compact)|Watch|Lease|Lock|Election)|\/(?:Status|Authenticate)$/;
+  const DATA = /\.(?:KV\/(?!Compact)|Watch|Lease|Lock|Election|History)|\/(?:Status|Authenticate)$/;
   // The invalid timeout ends the requests that are admitted.
   const init = { method: "POST", headers: { "grpc-timeout": "?" } };
   for (const [route, method] of ROUTES) {
