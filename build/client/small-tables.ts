@@ -4,9 +4,15 @@ import { RPCS } from "../../src/api/generated/rpcs.ts";
 import { ENUM_VALUES, MESSAGE_FIELDS } from "../../src/api/generated/tables.ts";
 import { ROUTES } from "../../src/api/json/routes.ts";
 
-/** Returns the messages that occur in an RPC. The others are only stored, or sent between members. */
+/** The client uses only the first route of each method. */
+function routeOf(path: string): string | undefined {
+  return ROUTES.find((row) => row[1] === path)?.[0];
+}
+
+/** Returns the messages that the client can meet. It checks every request, but only a route has a response. */
 function usedMessages(): Set<string> {
-  const used = new Set(RPCS.flatMap((rpc) => [rpc.requestType, rpc.responseType]));
+  const used = new Set(RPCS.map(({ requestType }) => requestType));
+  for (const { path, responseType } of RPCS) if (routeOf(path)) used.add(responseType);
   for (const name of used) {
     for (const { type } of MESSAGE_FIELDS[name]!) {
       if (type.startsWith("message:")) used.add(type.slice("message:".length));
@@ -51,9 +57,12 @@ export const SMALL_TABLES: BunPlugin = {
       return { contents: `export const RPCS = ${literal(rows)}.map(${complete});\n`, loader: "js" };
     });
     onLoad({ filter: /[\\/]json[\\/]routes\.ts$/ }, () => {
-      // The client uses only the first route of each method.
-      const routes = ROUTES.filter((row) => row === ROUTES.find(([, path]) => path === row[1]));
-      return { contents: `export const ROUTES = ${literal(routes)};\n`, loader: "js" };
+      // The order of the RPCs tells which route belongs to which.
+      const routes = JSON.stringify(RPCS.map(({ path }) => routeOf(path) ?? "").join());
+      const contents =
+        'import { RPCS } from "../generated/rpcs.ts";\n' +
+        `export const ROUTES = ${routes}.split(",").flatMap((route, at) => route ? [[route, RPCS[at].path]] : []);\n`;
+      return { contents, loader: "js" };
     });
   },
 };
