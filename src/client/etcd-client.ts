@@ -3,6 +3,9 @@ import type { Caller, Observed, OpenStream, StreamListener } from "./calls/calle
 import { type CallsOf, callsOf } from "./calls/calls.ts";
 import type { CallOptions } from "./calls/options.ts";
 
+/** Is told of each unary call when it begins. */
+export type CallListener = (path: string, request: unknown, response: Promise<unknown>) => void;
+
 export class EtcdClient implements Caller {
   readonly kv: CallsOf<"kv">;
   readonly cluster: CallsOf<"cluster">;
@@ -15,6 +18,7 @@ export class EtcdClient implements Caller {
   readonly history: CallsOf<"history">;
   /** Whether a held lock keeps the program running. */
   locksKeepAlive = false;
+  readonly listeners = new Set<CallListener>();
   readonly #caller: Caller;
 
   constructor(caller: Caller) {
@@ -46,7 +50,9 @@ export class EtcdClient implements Caller {
 
   /** Makes any call by its path, to pass on the calls of other clients. */
   unary<Response>(path: string, request: unknown, options?: CallOptions): Promise<Response> {
-    return this.#caller.unary(path, request, options);
+    const response = this.#caller.unary<Response>(path, request, options);
+    for (const listener of this.listeners) listener(path, request, response);
+    return response;
   }
 
   stream(path: string, listener: StreamListener, options?: CallOptions): Promise<OpenStream> {

@@ -42,8 +42,16 @@ export function parseSync<Output>(schema: Schema<Output>, text: string, subject:
   if (!("then" in result)) return outputOf(result, subject);
   // The caller gets the error below, so a failure of the validation must not become an unhandled rejection.
   result.then(undefined, () => {});
+  // If a transformation throws, zod's standard function tries again asynchronously, which hides the error.
+  try {
+    Promise.resolve(validate(schema, text, true)).catch(() => {});
+  } catch (cause) {
+    const message = `a transformation or refinement of the schema threw for ${subject}: ${cause}`;
+    throw new TypeError(message, { cause });
+  }
+  const doubt = "_zod" in schema ? "" : ", or one of its transformations threw";
   throw new TypeError(
-    "this schema validates asynchronously, which only kv.put and entry.jsonAsync support",
+    `this schema validates asynchronously, which only kv.put and entry.jsonAsync support${doubt}`,
   );
 }
 

@@ -9,6 +9,8 @@ export class Run {
   readonly store = Object.assign(new SimulatedStore(), { clock: this.clock });
   readonly kv;
   readonly connect;
+  /** The option of every measured transaction. */
+  tries: number | undefined;
   startMs = 0;
   endMs = 1000;
   totals = { calls: 0, inTime: 0, attempts: 0, longestMs: 0, failed: 0 };
@@ -29,7 +31,7 @@ export class Run {
     const beginMs = this.clock.monotonicMs();
     this.startMs ||= beginMs;
     const counting = (t) => ++totals.attempts && work(t);
-    await kv.transaction(counting).then(
+    await kv.transaction(counting, { tries: this.tries }).then(
       () => this.clock.monotonicMs() <= this.endMs && totals.inTime++,
       (error) => (error.code === "CONFLICT" ? totals.failed++ : Promise.reject(error)),
     );

@@ -58,7 +58,7 @@ const hopeless = (count: number, ms: number) => (run) => {
 };
 
 /** Each row has a name, the round trips in milliseconds, and a function of the run. */
-export const WORKLOADS = [
+const WITH_DEFAULT_TRIES = [
   ...[4, 16, 64].map((n) => [`counter, ${n} workers`, [1, 40], (run) => run.loops(n, counter)]),
   ["counter, 8 workers", [10], (run) => run.loops(8, counter)],
   ...[2, 3, 6].map((n) => [`counter, ${n} workers`, [40], (run) => run.loops(n, counter)]),
@@ -182,4 +182,19 @@ export const WORKLOADS = [
   ["burst of 2,000 on 200 keys", [1], (run) => run.burst(2000, (at) => addTo(`k${at % 200}`))],
   ["burst of 200", [1, 40], (run) => run.burst(200, counter)],
   ["burst of 5,000", [1], (run) => run.burst(5000, counter)],
+];
+
+const FEW_TRIES_ROWS = /^(?:counter, 16|queue head, 16|two clients|slow beside|beside 8 hopeless)/;
+
+export const WORKLOADS = [
+  ...WITH_DEFAULT_TRIES,
+  ...[3, 5, 10].flatMap((tries) =>
+    WITH_DEFAULT_TRIES.filter(([name]) => FEW_TRIES_ROWS.test(name)).map(
+      ([name, roundTripsMs, body]) => [
+        `${name}, ${tries} tries`,
+        roundTripsMs,
+        (run) => body(Object.assign(run, { tries })),
+      ],
+    ),
+  ),
 ];

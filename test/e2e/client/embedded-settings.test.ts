@@ -57,6 +57,21 @@ test.each([
   expect(JSON.stringify(notices)).toContain("is taken as a local path");
 });
 
+test("an unset variable does not put the data into memory, unless the settings ask for that", () => {
+  const flags = { "data-dir": undefined };
+  for (const settings of [
+    { dataDir: undefined },
+    { dataDir: "" },
+    { archive: undefined },
+    { flags },
+  ]) {
+    expect(() => checkSettings(settings)).toThrow(/of startMember is (?:undefined|empty)/);
+  }
+  checkSettings({ dataDir: null });
+  checkSettings({ dataDir: "data", archive: undefined });
+  checkSettings({ dataDir: undefined, flags: { "in-memory": true } });
+});
+
 test("unusual paths are accepted, and an unexpanded variable causes a warning", () => {
   for (const path of ['./"a"', "ann's store", "cache/https://host", "/a://b", "$(STORE)"]) {
     expect(warn).not.toHaveBeenCalled();
