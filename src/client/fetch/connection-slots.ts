@@ -18,7 +18,7 @@ export class ConnectionSlots {
     return slotsOfHosts.get(host)!;
   }
 
-  /** Returns the function that frees the slot. A stream may never end, so it does not wait, and leaves calls one slot. */
+  /** Returns the function that frees the slot. A stream may never end, so it does not wait, and calls keep one slot. */
   take(isStream: boolean, signal: AbortSignal): Promise<() => void> {
     const count = (change: number): void => {
       if (isStream) this.#streamCount += change;
