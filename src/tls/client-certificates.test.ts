@@ -55,10 +55,6 @@ test("names that are allowed hold where certificates are asked for", async () =>
   };
   expect(await call(["other.example", "localhost"], servers.ca)).toBe("served");
   expect(await call(["other.example"], servers.ca)).toBe("refused");
-  expect(await call(["other.example"], "")).toBe("served");
-  expect(warnings.map(([text]) => text)).toEqual([
-    expect.stringContaining("--client-cert-allowed-hostname has no effect without"),
-  ]);
 });
 
 test("a CA file may hold an intermediate certificate alone", async () => {

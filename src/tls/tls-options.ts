@@ -127,7 +127,6 @@ export function readTlsFiles(files: TlsFiles, readPart: PartReader = readNow): T
     revocations,
     warnings: [
       ...(warning === null ? [] : [warning]),
-      ...(requestCert || files.side === "peer" ? [] : uncheckedNamesWarnings(files)),
       ...(requestCert || revocations === null ? [] : [uncheckedListWarning(files)]),
       ...list.dropped.map((name) => `--cipher-suites: ignoring ${name}, which is not supported`),
     ],
@@ -140,15 +139,6 @@ function uncheckedListWarning({ side = "client" }: TlsFiles): string {
     `--${side}-crl-file has no effect without ${prefix}trusted-ca-file or ` +
     `${prefix}client-cert-auth: ${side}s are not asked for a certificate`
   );
-}
-
-function uncheckedNamesWarnings({ allowedCommonNames, allowedHostnames }: TlsFiles): string[] {
-  if (!allowedCommonNames?.length && !allowedHostnames?.length) return [];
-  const flag = `--client-cert-allowed-${allowedCommonNames?.length ? "cn" : "hostname"}`;
-  return [
-    `${flag} has no effect without --trusted-ca-file or ` +
-      "--client-cert-auth: clients are not asked for a certificate",
-  ];
 }
 
 /**

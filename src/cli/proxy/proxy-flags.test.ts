@@ -63,6 +63,7 @@ test.each([
   ["grpc-proxy", "--cert-file=a.crt", "KeyFile and CertFile must both be present"],
   ["grpc-proxy", "--trusted-ca-file=ca.crt", "--trusted-ca-file requires --cert-file"],
   ["grpc-proxy", "--trusted-ca-file=ca.crt --auto-tls", "--trusted-ca-file requires --cert-file"],
+  ["grpc-proxy", "--client-crl-file=a.crl", "--client-crl-file requires --trusted-ca-file"],
 ])("%s %s is refused with the cause", async (kind, flag, why) => {
   expect(await run(kind, ...flag.split(" "))).toStartWith(`Error: ${why}`);
 });
