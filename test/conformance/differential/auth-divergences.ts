@@ -13,6 +13,14 @@ export const FORGED = "a token: ";
 
 export const authDivergences: readonly Divergence[] = [
   {
+    id: "empty-new-password",
+    section: "failures",
+    topic: "A user who is added with an empty password",
+    etcd: "Anybody can log in",
+    cairn:
+      "Nobody can log in with a password. For root, the request fails without `--client-cert-auth`",
+  },
+  {
     id: "watch-after-revocation",
     section: "users",
     topic: "Open watches of a user whose permission is revoked or password changed",

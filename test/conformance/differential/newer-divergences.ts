@@ -79,6 +79,21 @@ export const newerDivergences: readonly Divergence[] = [
     cairn: "Rejected",
   },
   {
+    id: "stale-lists-and-snapshots",
+    section: "failures",
+    topic: "`lease list` and `snapshot save` on a member that is cut off",
+    etcd: "Succeed with old data",
+    cairn:
+      "The list needs a quorum. The snapshot fails if another member has a quorum and later writes",
+  },
+  {
+    id: "command-of-lost-lock",
+    section: "failures",
+    topic: "The command of `etcdctl lock`, if the lock is lost",
+    etcd: "Keeps running",
+    cairn: "Is terminated, and the status is 1",
+  },
+  {
     id: "cors-origin-forms",
     section: "failures",
     topic:

@@ -11,6 +11,13 @@ export const settingDivergences: readonly Divergence[] = [
     cairn: "Disables the listener",
   },
   {
+    id: "ignored-protection",
+    section: "failures",
+    topic: "A protection, such as client certificates, that only an ignored setting requests",
+    etcd: "The member starts without it",
+    cairn: "The member does not start",
+  },
+  {
     id: "duration-in-revision-mode",
     section: "settings",
     topic:
