@@ -51,8 +51,9 @@ export const archive = [
       "public",
       "bool",
       "true",
-      "cairn: allow a single member without data to take over the cluster in the archive, which " +
-        "stops the member that ran it. Does not apply to self-managed members.",
+      "cairn: allow a single member without data to take over the cluster in the archive. It " +
+        "replaces a running member only if that has --archive-sync. Does not apply to self-managed " +
+        "members.",
     ),
   ),
   clusterWide(
