@@ -4,6 +4,7 @@ import { budget, runSteps } from "../../base/budget.ts";
 import { concatBytes, utf8, utf8Text } from "../../base/bytes.ts";
 import { runPaced } from "../../io/testing/with-budget.ts";
 import { StoreView } from "../../mvcc/store-view.ts";
+import { KeyExpiries } from "./key-expiries.ts";
 import { pendingRange, ResponseSize } from "./pending-response.ts";
 import { CommandLog } from "./testing/command-log.ts";
 import { many, put, range, remove, txnOf } from "./testing/operations.ts";
@@ -156,4 +157,58 @@ test("a plain range is served from cached blocks the second time", () => {
   using lookups = spyOn(large.database, "getRevision");
   expect(pendingOf(large, { limit: 100 }).readNow(large.store).kvs).toHaveLength(100);
   expect(lookups).not.toHaveBeenCalled();
+});
+
+function listWithExpiry(log, fields) {
+  const pending = pendingOf(log, { ...fields, with_expiry: true });
+  const { kvs, more, count } = pending.readNow(log.store, new KeyExpiries(log.lessor));
+  return { kvs: kvs.map((record) => decodeKeyValue(record)), more, count };
+}
+
+test("a list with deadlines looks up only the records near a key that has a TTL", () => {
+  const log = new CommandLog();
+  log.txn(many(600, (i) => put(`k${1000 + i}`)));
+  const lookupsOfSecondList = () => {
+    listWithExpiry(log, {});
+    using lookups = spyOn(log.database, "getRevision");
+    expect(listWithExpiry(log, {}).kvs).toHaveLength(600);
+    return lookups.mock.calls.length;
+  };
+  log.txn([put("zz", { ttl_ms: 500, lease: 5n })], { startMs: 1000 });
+  expect(lookupsOfSecondList()).toBe(0);
+  log.txn([put("k1300", { ttl_ms: 500, lease: 6n })], { startMs: 1000 });
+  expect(lookupsOfSecondList()).toBeWithin(1, 300);
+});
+
+test("cached blocks never hide a deadline, at any revision and with any limit", () => {
+  const log = new CommandLog();
+  const expiring = (key, lease) => put(key, { ttl_ms: 500, lease });
+  const changes = [
+    [many(600, (i) => put(`k${1000 + i}`)), []],
+    [
+      [expiring("k1000", 5n), expiring("k1300", 6n)],
+      ["k1000", "k1300"],
+    ],
+    [
+      [put("k1300"), expiring("k1599", 7n)],
+      ["k1000", "k1599"],
+    ],
+    [[remove("k1000"), remove("k1599")], []],
+  ];
+  for (const [at, [operations]] of changes.entries()) {
+    log.txn(operations, { startMs: 1000 });
+    // A list without deadlines caches the blocks of all keys.
+    pendingOf(log, {}).readNow(log.store);
+    for (let past = 0; past <= at; past++) {
+      const revision = past + 2;
+      const { kvs } = listWithExpiry(log, { revision });
+      const found = kvs.filter((kv) => kv.expires_ms === 1500).map((kv) => utf8Text(kv.key));
+      expect(found).toEqual(changes[past][1]);
+      for (const limit of [0, 1, 301, 600]) {
+        // A filter makes the read visit each key.
+        const visited = listWithExpiry(log, { revision, limit, min_mod_revision: 1 });
+        expect(listWithExpiry(log, { revision, limit })).toEqual(visited);
+      }
+    }
+  }
 });
