@@ -32,12 +32,15 @@ export interface Request {
   readonly body: Uint8Array;
   /** True if the client's side of the stream stays open after the body. */
   readonly staysOpen?: boolean;
+  /** Number of bytes to keep of the response, if its beginning is not enough. */
+  readonly keptBytes?: number;
 }
 
 export class Exchange {
   readonly id: number;
   /** Headers and trailers of the response. */
   readonly headers = new Map<string, string>();
+  keptBytes = KEPT_BYTES;
   start = Buffer.alloc(0);
   receivedBytes = 0;
   unacknowledgedBytes = 0;
@@ -82,8 +85,9 @@ export class Connection {
   }
 
   /** Queues a request. Its body must fit into the member's window for a stream. */
-  request({ method, path, headers, body, staysOpen = false }: Request): Exchange {
+  request({ method, path, headers, body, staysOpen = false, keptBytes }: Request): Exchange {
     const exchange = new Exchange(this.#nextId);
+    exchange.keptBytes = keptBytes ?? KEPT_BYTES;
     const { id } = exchange;
     this.#nextId += 2;
     this.#open.set(id, exchange);
@@ -154,7 +158,7 @@ export class Connection {
   }
 
   #readData(exchange: Exchange, payload: Buffer): void {
-    const room = KEPT_BYTES - exchange.start.length;
+    const room = exchange.keptBytes - exchange.start.length;
     if (room > 0) exchange.start = Buffer.concat([exchange.start, payload.subarray(0, room)]);
     exchange.receivedBytes += payload.length;
     exchange.unacknowledgedBytes += payload.length;
