@@ -9,10 +9,12 @@ import { SimClock } from "../../io/testing/sim-clock.ts";
 import { markCurrent, readCurrent } from "../catalog/current-timeline.ts";
 import { readCatalog } from "../catalog/read-catalog.ts";
 import { ArchiveFiles } from "../format/archive-files.ts";
+import { MissingKey } from "../format/archive-problem.ts";
 import { IMAGES, imagePartName, imagePrefix, partName, timelineObject } from "../format/names.ts";
 import { ArchivedLog } from "../testing/archived-log.ts";
 import { ScriptedCluster } from "../testing/scripted-cluster.ts";
 import { recordClockStep } from "../timeline/clock-steps.ts";
+import { pruneImages } from "./images.ts";
 import { PeriodicPruner } from "./periodic-pruner.ts";
 import { pruneTimeline, pruneTimelines } from "./prune-archive.ts";
 import { Pruner } from "./pruning.ts";
@@ -178,6 +180,23 @@ test.each([
   await addBase();
   await prune();
   expect(await store.list(IMAGES)).toHaveLength(isReplayable ? 1 : 0);
+});
+
+test("an image stays while the key of a timeline that may refer to it is missing", async () => {
+  const { clock, store, files, first, addBase, bases } = await setup();
+  await store.remove((await bases())[0].name);
+  const part = imagePartName(imagePrefix(5n, "a".repeat(32)), new Uint8Array(32));
+  await store.create(part, EMPTY_BYTES);
+  clock.advance(30 * DAY_MS);
+  await addBase();
+  const read = async (name) => {
+    if (name.startsWith(first.timeline)) throw new MissingKey(`${name} needs another key`);
+    return store.read(name);
+  };
+  const withoutKey = { read, list: store.list.bind(store), remove: store.remove.bind(store) };
+  const isOld = async () => true;
+  expect(await pruneImages(new ArchiveFiles(withoutKey, files.tools, clock), isOld)).toBe(0);
+  expect(await pruneImages(files, isOld)).toBe(1);
 });
 
 test("a first run that may be postponed leaves orphans until the next, but no expired base", async () => {

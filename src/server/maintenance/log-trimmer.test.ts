@@ -42,6 +42,7 @@ function setup(limits: Partial<LogTrimmerLimits> = {}, snapshotIndex = 0) {
   const wal = new RecordingLog();
   const logger = new RecordingLogger();
   const state = { applied: snapshotIndex, neededAfter: Number.POSITIVE_INFINITY };
+  const reader = { neededAfter: () => state.neededAfter };
   const options = { intervalMs: 100, writesMax: 1000 };
   const committer = new DatabaseCommitter(database, clock, new MemberInstruments(), options);
   const trimmer = new LogTrimmer({
@@ -56,7 +57,7 @@ function setup(limits: Partial<LogTrimmerLimits> = {}, snapshotIndex = 0) {
     snapshotDirectory: DIRECTORY,
     wal: wal as unknown as WriteAheadLog,
     appliedIndex: () => state.applied,
-    logReaders: [{ neededAfter: () => state.neededAfter }],
+    logReaders: [reader],
     applied: () => ({
       index: state.applied,
       term: 3,
@@ -81,7 +82,7 @@ function setup(limits: Partial<LogTrimmerLimits> = {}, snapshotIndex = 0) {
       return typeof content === "string" ? content : content.index;
     });
   };
-  return { disk, clock, database, wal, logger, trimmer, apply, files, state };
+  return { disk, clock, database, wal, logger, trimmer, apply, files, state, reader };
 }
 
 test("LogTrimmer keeps the segments that a reader of the log needs", () => {
@@ -92,6 +93,21 @@ test("LogTrimmer keeps the segments that a reader of the log needs", () => {
   clock.advance(1000);
   apply(10);
   expect(wal.released).toEqual([3, 15]);
+});
+
+test.each([
+  ["releases the log that a backup archive lacks", false, 9],
+  ["keeps the log that a synced archive lacks", true, 5],
+])("on a full disk, LogTrimmer %s", (_, isEssential, firstKept) => {
+  const { wal, trimmer, apply, state, reader } = setup();
+  Object.assign(reader, { holder: "archive", isEssential: () => isEssential });
+  state.neededAfter = 4;
+  apply(8);
+  wal.completed.push([3, 2_000_000], [7, 2_000_000]);
+  wal.latestSegmentBytes = 0;
+  expect(trimmer.releasableBytes(["archive"])).toBe(isEssential ? 2_000_000 : 4_000_000);
+  trimmer.release(["archive"], () => {});
+  expect(wal.released).toEqual([firstKept]);
 });
 
 test("LogTrimmer saves a snapshot after so many entries, and keeps the catch-up distance", () => {
