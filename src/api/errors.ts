@@ -115,7 +115,15 @@ export const errTooManyLearners = new EtcdError(
   "etcdserver: too many learner members in cluster",
 );
 export const errClusterIDMismatch = new EtcdError(9, "etcdserver: cluster ID mismatch");
-export const errRequestTooLarge = new EtcdError(3, "etcdserver: request is too large");
+export const errRequestTooLarge: EtcdError = Object.assign(
+  new EtcdError(3, "etcdserver: request is too large"),
+  {
+    limit: {
+      cause: "the request is too large",
+      remedy: "send smaller values and transactions, or raise --max-request-bytes",
+    },
+  },
+);
 export const errRequestTooManyRequests = new EtcdError(2, "etcdserver: too many requests");
 /** Beginning of the error for a response that exceeds a limit, however much memory is free. */
 export const RESPONSE_TOO_LARGE = "etcdserver: response is larger than";

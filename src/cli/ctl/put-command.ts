@@ -17,6 +17,7 @@ import {
 } from "../args/index.ts";
 import { bytesOfArgument, readerOf } from "../output/index.ts";
 import type { ControlContext } from "./context.ts";
+import { readRestOfValue, UNCHECKED_VALUE_BYTES } from "./read-value.ts";
 import { withSession } from "./session.ts";
 
 export const putCommand: Command<ControlContext> = {
@@ -44,10 +45,14 @@ export const putCommand: Command<ControlContext> = {
   ],
   async run(context, flags) {
     const input = flags.words.length === 1 && !flags.flag("ignore-value");
-    const value = input ? await readerOf(context.io.stdin).all() : new Uint8Array(0);
+    const reader = readerOf(context.io.stdin);
+    const value = input ? await reader.all(UNCHECKED_VALUE_BYTES) : new Uint8Array(0);
     const request = putRequest(flags, value);
     if (flags.changed("ttl")) Object.assign(request, expiryOf(flags, request));
-    await withSession(context, flags, async ({ client, printer, bounded }) => {
+    await withSession(context, flags, async (session) => {
+      const { client, printer, bounded } = session;
+      if (value.length >= UNCHECKED_VALUE_BYTES)
+        request.value = await readRestOfValue(session, reader, request);
       const leases: LeaseCalls = {
         grant: (grant) => client.lease.leaseGrant(grant, bounded),
         // If the put fails, the lease has no key, and expires by itself.

@@ -7,15 +7,17 @@ import {
   countFields,
   decodeInSteps,
   EtcdError,
+  errTooLargeForMemory,
   errUnfinishedRequests,
   FIELD_UNITS,
   GrpcCode,
+  oversizedError,
   RequestMeter,
   type RequestPolicy,
 } from "../../api/index.ts";
 import { budget, type Steps } from "../../base/budget.ts";
 import type { Background } from "../../io/index.ts";
-import type { PartialBudget } from "./message-assembler.ts";
+import type { GrpcPeer } from "./grpc-peer.ts";
 import type { GrpcMethod } from "./method-table.ts";
 
 /** Returns null if the bytes are corrupt, or "too-large" if the result would exceed `bytesMax`. */
@@ -76,10 +78,13 @@ export class DeferredRequest {
     method: GrpcMethod,
     context: CallContext,
     options: DecodeOptions,
-    memory: Pick<PartialBudget, "take">,
+    memory: Pick<GrpcPeer, "take" | "exceedsAlone">,
   ): Steps<unknown> {
     const reserve = (bytes: number): boolean => {
-      if (memory.take(bytes) !== null) return false;
+      if (memory.take(bytes) !== null) {
+        if (memory.exceedsAlone(this.heldBytes + bytes)) throw errTooLargeForMemory;
+        return false;
+      }
       this.heldBytes += bytes;
       return true;
     };
@@ -117,7 +122,7 @@ function inflated(bytes: Uint8Array, { inflate, messageBytesMax }: DecodeOptions
   }
   if (result === "too-large") {
     const text = `grpc: received message after decompression larger than max ${messageBytesMax}`;
-    throw new EtcdError(GrpcCode.ResourceExhausted, text);
+    throw oversizedError(GrpcCode.ResourceExhausted, text);
   }
   return result;
 }

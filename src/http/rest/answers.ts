@@ -76,7 +76,7 @@ export function refusalOf(error: EtcdError): Refusal {
 /** A status of 500 or above makes load balancers avoid the member, so it is never used for one caller's problem. */
 function statusOf(code: number, message: string): number {
   if (message === errCompacted.message) return 410;
-  if (message === errRequestTooLarge.message) return 413;
+  if (message.startsWith(errRequestTooLarge.message)) return 413;
   if (message.startsWith(RESPONSE_TOO_LARGE)) return 400;
   if (PREFIX_QUOTA.test(message) || message === errTooManyIdempotencyKeys.message) return 429;
   // The certificate's common name is not a user.
