@@ -24,11 +24,20 @@ import type { GrpcMethod } from "./method-table.ts";
 
 const SERVICE = "grpc.health.v1.Health";
 
+/** Limits the open streams of a method. */
+interface OpenStreams {
+  refuse(context: CallContext): EtcdError | null;
+  /** Counts a stream until the result is called. */
+  add(context: CallContext): () => void;
+}
+
 export class GrpcHealth {
+  readonly #watches: OpenStreams | undefined;
   readonly #refuse: (context: CallContext) => EtcdError | null;
 
   /** `refuse` returns why a call is refused, as for other services. */
-  constructor(refuse: (context: CallContext) => EtcdError | null) {
+  constructor(refuse: (context: CallContext) => EtcdError | null, watches?: OpenStreams) {
+    this.#watches = watches;
     this.#refuse = refuse;
   }
 
@@ -84,6 +93,12 @@ export class GrpcHealth {
 
   #watch(request: HealthRequest, call: StreamCall<HealthResponseInit>): void {
     if (!this.#letIn(call)) return;
+    const refused = this.#watches?.refuse(call.context) ?? null;
+    if (refused !== null) {
+      call.fail(refused);
+      return;
+    }
+    if (this.#watches !== undefined) call.onAbort(this.#watches.add(call.context));
     const isKnown = request.service === "";
     // The stream stays open until the client leaves.
     call.send({ status: isKnown ? ServingStatus.SERVING : ServingStatus.SERVICE_UNKNOWN });

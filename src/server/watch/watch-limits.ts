@@ -56,7 +56,7 @@ export interface WatchServiceParts {
   readonly background: { add(task: () => boolean): void };
   readonly headers: { header(revision: number): ResponseHeaderInit };
   readonly access: WatchAccess;
-  readonly memory: Pick<MemoryGuard, "refuse" | "refuseAnswer" | "isExhausted">;
+  readonly memory: Pick<MemoryGuard, "refuse" | "refuseOpen" | "refuseAnswer" | "isExhausted">;
   /** A rejected watcher does not end its call, so no edge reports it. */
   readonly rejections: RejectionObserver;
   readonly times: WatchTimes;

@@ -199,6 +199,7 @@ export class WatchFixture {
       rejections: setup.rejections ?? { note: () => {} },
       memory: {
         refuse: () => null,
+        refuseOpen: () => null,
         refuseAnswer: setup.refuseAnswer ?? (() => null),
         isExhausted: () => this.isMemoryExhausted,
       },
