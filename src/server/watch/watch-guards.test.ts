@@ -70,3 +70,15 @@ test("events wait for a review of permissions that takes several turns, and are 
   fixture.settle();
   expect(call.take().map(({ events }) => events.length)).toEqual([1]);
 });
+
+test("a watcher catches up in responses of the size that the memory allows, with whole revisions", () => {
+  const fixture = new WatchFixture();
+  fixture.hub.limitCatchUp(() => 1000);
+  const value = new Uint8Array(800);
+  for (const count of [1, 1, 3, 1])
+    fixture.commit(KEYS.slice(0, count).map((key) => ({ key, value })));
+  const call = fixture.open();
+  call.request({ create_request: { ...ALL_KEYS, start_revision: 1 } });
+  fixture.settle();
+  expect(call.take().map(({ events }) => events.length)).toEqual([0, 2, 3, 1]);
+});
