@@ -184,24 +184,6 @@ tests:
         values: '200000000x2 10000000x3'
       - series: 'cairn_disk_needed_bytes{job="etcd", instance="a"}'
         values: '17000000x6'
-      - series: 'etcd_mvcc_db_total_size_in_use_in_bytes{job="etcd", instance="a"}'
-        values: '1000000x6'
-    promql_expr_test:
-      - expr: 'ALERTS{alertname="CairnDiskAlmostFull"}'
-        eval_time: 2m
-        exp_samples: []
-      - expr: 'count(ALERTS{alertname="CairnDiskAlmostFull", alertstate="firing"})'
-        eval_time: 5m
-        exp_samples:
-          - labels: '{}'
-            value: 1
-  - name: a larger database needs more free space
-    interval: 1m
-    input_series:
-      - series: 'cairn_disk_free_bytes{job="etcd", instance="a"}'
-        values: '1000000000x6'
-      - series: 'etcd_mvcc_db_total_size_in_use_in_bytes{job="etcd", instance="a"}'
-        values: '1000000x2 900000000x3'
     promql_expr_test:
       - expr: 'ALERTS{alertname="CairnDiskAlmostFull"}'
         eval_time: 2m

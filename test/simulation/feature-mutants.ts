@@ -12,8 +12,8 @@ const ROWS: readonly Row[] = [
     "deadlines",
     "same-state",
     "server/lease/deadlines.ts",
-    "if (kind !== deadlineWrite) propose(kind, grant);",
-    "if (kind) propose(deadlineGrant, encoded(encodeLeaseGrantRequest, { ...request, start_ms }));",
+    "propose(deadlineWrite, encodeExpiringWrite(start_ms, TTL * 1000, deadlineGrant, grant));",
+    "propose(deadlineGrant, encoded(encodeLeaseGrantRequest, { ...request, start_ms }));",
   ],
   [
     "a start forgets the exact TTL of a lease",

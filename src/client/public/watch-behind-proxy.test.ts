@@ -31,5 +31,5 @@ test("a watch does not take its own start revision for one that the cluster has 
 });
 
 test("a start in the future is still rejected", async () => {
-  await expect(firstChangeAfter(9)).rejects.toThrow("cannot start after revision 9");
+  await expect(firstChangeAfter(9)).rejects.toThrow("is 9, but the cluster is at revision 5");
 });

@@ -4,7 +4,10 @@
  */
 import { isFromOtherSite } from "../rest/foreign.ts";
 
-/** Routes for keys, their history, leases, locks and elections, and the two with which a client finds a member and logs in. */
+/**
+ * Routes for keys, their history, leases, locks and elections, and the two with which a client finds a member and
+ * logs in.
+ */
 const DATA_ROUTE = new RegExp(
   "^/v3(?:alpha|beta)?/(?:kv/(?:range|put|deleterange|txn)|watch|" +
     "(?:kv/lease|lease|lock|election|history)/\\w+|maintenance/status|auth/authenticate)$",

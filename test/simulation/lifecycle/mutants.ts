@@ -84,7 +84,7 @@ const SIMULATED: readonly [name: string, focus: string, ...edits: Edit[]][] = [
   [
     "a recovery does not raise the revision",
     "volumes-recovery",
-    edit(REQUESTS, "canRaise ? Math.max(RECOVERY_REVISIONS_MIN, unseen) : 0", "0"),
+    edit(REQUESTS, "Math.max(RECOVERY_REVISIONS_MIN, unseen)", "0"),
   ],
   [
     "a recovery does not take the timeline over",
