@@ -21,18 +21,43 @@ function usedMessages(): Set<string> {
   return used;
 }
 
-/** Leaves out flags that are false, and protobuf's field numbers, because JSON names its fields. */
-function literal(table: object): string {
-  return JSON.stringify(table, (key, value) =>
-    value === false || key === "number" ? undefined : value,
+/**
+ * Writes rows as text, which compresses better than object literals. The first columns go without their names. Flags
+ * that are false are left out, and so are protobuf's field numbers, because JSON names its fields.
+ */
+function packRows(rows: readonly object[], columns: readonly string[]): string {
+  const cellsOf = (row: Record<string, unknown>) => [
+    ...columns.map((name) => row[name]),
+    ...Object.entries(row)
+      .filter(([name, value]) => value !== false && name !== "number" && !columns.includes(name))
+      .map(([name, value]) => (value === true ? name : `${name}=${value}`)),
+  ];
+  return rows.map((row) => cellsOf({ ...row }).join(" ")).join();
+}
+
+/** Reverses `packRows`. The text of this function goes into the bundle. */
+function unpackRows(text: string, columns: readonly string[]): object[] {
+  return (text.match(/[^,]+/g) ?? []).map((row) =>
+    Object.fromEntries(
+      row.split(" ").map((cell, at) => {
+        const [name, value = true] = cell.split("=");
+        return columns[at] ? [columns[at], cell] : [name, value];
+      }),
+    ),
   );
 }
 
 /** Returns the names that most RPCs derive from their path. The text of this function goes into the bundle. */
 function usualNames(path: string): Record<string, unknown> {
-  const name = path.split("/")[2]!;
-  const handlerKey = name[0]!.toLowerCase() + name.slice(1);
-  return { handlerKey, requestType: `${name}Request`, responseType: `${name}Response` };
+  const [, , service, name] = path.split(/[./]/) as [string, string, string, string];
+  const type = name.replace(/^(User|Role)/, "Auth$1");
+  const action = name.replace(/^(Lease|Auth(?=[A-Z]))/, "").replace(/^(User|Role|Member)/, "$1/");
+  return {
+    handlerKey: name[0]!.toLowerCase() + name.slice(1),
+    requestType: `${type}Request`,
+    responseType: `${type}Response`,
+    route: `/v3/${service}/${action}`.toLowerCase(),
+  };
 }
 
 export const SMALL_TABLES: BunPlugin = {
@@ -41,8 +66,11 @@ export const SMALL_TABLES: BunPlugin = {
     onLoad({ filter: /[\\/]generated[\\/]tables\.ts$/ }, () => {
       const used = usedMessages();
       const messages = Object.entries(MESSAGE_FIELDS).filter(([name]) => used.has(name));
+      const packed = messages.map(([name, rows]) => `${name}/${packRows(rows, ["name", "type"])}`);
       const contents =
-        `export const MESSAGE_FIELDS = ${literal(Object.fromEntries(messages))};\n` +
+        'import { unpackRows } from "./rpcs.ts";\n' +
+        `export const MESSAGE_FIELDS = Object.fromEntries("${packed.join(";")}".split(";")` +
+        '.map((row) => row.split("/")).map(([name, text]) => [name, unpackRows(text, ["name", "type"])]));\n' +
         `export const ENUM_VALUES = ${JSON.stringify(ENUM_VALUES)};\n`;
       return { contents, loader: "js" };
     });
@@ -50,18 +78,21 @@ export const SMALL_TABLES: BunPlugin = {
       const rows = RPCS.map((rpc) => {
         const usual = usualNames(rpc.path);
         return Object.fromEntries(
-          Object.entries(rpc).filter(([key, value]) => usual[key] !== value),
+          Object.entries({ ...rpc, route: routeOf(rpc.path) ?? "" }).filter(
+            ([key, value]) => usual[key] !== value,
+          ),
         );
       });
       const complete = `(row) => Object.assign((${usualNames})(row.path), row)`;
-      return { contents: `export const RPCS = ${literal(rows)}.map(${complete});\n`, loader: "js" };
+      const contents =
+        `export const unpackRows = ${unpackRows};\n` +
+        `export const RPCS = unpackRows("${packRows(rows, ["path"])}", ["path"]).map(${complete});\n`;
+      return { contents, loader: "js" };
     });
     onLoad({ filter: /[\\/]json[\\/]routes\.ts$/ }, () => {
-      // The order of the RPCs tells which route belongs to which.
-      const routes = JSON.stringify(RPCS.map(({ path }) => routeOf(path) ?? "").join());
       const contents =
         'import { RPCS } from "../generated/rpcs.ts";\n' +
-        `export const ROUTES = ${routes}.split(",").flatMap((route, at) => route ? [[route, RPCS[at].path]] : []);\n`;
+        "export const ROUTES = RPCS.flatMap(({ route, path }) => route ? [[route, path]] : []);\n";
       return { contents, loader: "js" };
     });
   },
