@@ -9,7 +9,7 @@ const EXPORTED = /^export (?:async )?(?:class|interface|type|function) (\w+)/;
 const METHOD = /^ {2}(?:async )?(?:\*)?([a-z]\w*)(?:<.*>?)?\(/;
 
 /** Classes whose methods are called by users. */
-const CLASSES = ["kv.ts", "entry.ts", "lease.ts", "lock.ts", "transaction.ts"];
+const CLASSES = ["kv.ts", "entry.ts", "lease.ts", "lock.ts", "transaction.ts", "view.ts"];
 
 test("everything that the package exports is described with an example", () => {
   const door = readFileSync(join(import.meta.dir, "index.ts"), "utf8");

@@ -97,6 +97,7 @@ long.describe("cairn-kv/client over fetch", () => {
           faults,
           credentials: ROOT,
           hasIdempotencyKeys: kind !== "etcd",
+          isEtcd: kind === "etcd",
         };
         const runtime = stack.use(await RUNTIMES[name].start(directory, settings));
 
@@ -112,6 +113,7 @@ long.describe("cairn-kv/client over fetch", () => {
         const together = [calls, calls, "a short lease is renewed"].map(runtime.run);
         expect(await Promise.all(together)).toEqual(["ok", "ok", "ok"]);
         expect(await runtime.run("keys with parts are loaded in batches")).toBe("ok");
+        expect(await runtime.run("a view follows its prefix")).toBe("ok");
         const rivals = Array(12).fill("a transaction contends with those of other requests");
         expect(await Promise.all(rivals.map(runtime.run))).toEqual(Array(12).fill("ok"));
         expect(await runtime.run("a watch, a lease and a lock survive faults")).toBe("ok");

@@ -60,6 +60,7 @@ long.describe("cairn-kv/client", () => {
       const argument = JSON.stringify({
         urls,
         faultsUrl: faults.url,
+        kind,
         ca: certificates?.ca,
         transport,
       });

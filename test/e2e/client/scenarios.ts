@@ -26,13 +26,14 @@ interface Cluster {
   readonly urls: readonly string[];
   /** Server that restarts the members or sends signals to them. */
   readonly faultsUrl: string;
+  readonly kind: "cairn" | "etcd";
   /** Certificate authority, if the URLs are https. */
   readonly ca?: string;
   /** "fetch" uses that transport instead of sockets. */
   readonly transport?: string;
 }
 
-const { urls, faultsUrl, ca, transport } = JSON.parse(process.argv[2]!) as Cluster;
+const { urls, faultsUrl, kind, ca, transport } = JSON.parse(process.argv[2]!) as Cluster;
 
 function connect(to: string | readonly string[], options: ConnectOptions = {}): Kv {
   if (transport === "fetch") return connectTo(to, { ...options, fetch });
@@ -339,6 +340,55 @@ const scenarios: Readonly<Record<string, (kv: Kv) => Promise<void>>> = {
     assert.equal((await events.next()).value!.type, "put");
   },
 
+  async "a view has whole transactions, and catches up after a compaction"(kv) {
+    const prefix = `view ${Date.now()}/`;
+    const proxy = await FlakyProxy.start(urls[0]!);
+    await using reader = connect(proxy.url);
+    await using writer = connect(urls, { namespace: prefix });
+    await writer.putMany(Array.from({ length: 300 }, (_, at) => [[at], { json: 0 }] as const));
+    const errors: Error[] = [];
+    const onError = (error: Error) => errors.push(error);
+    const view = await reader.view(prefix, { schema: z.number(), onError, maxAge: "1h" });
+    const sums = new Set<number>();
+    view.subscribe(() => sums.add([...view.snapshot().values()].reduce((a, b) => a + b)));
+    for (let n = 1; n <= 20; n++) {
+      if (n % 5 === 0) proxy.cut();
+      await writer.if([], (t) => [
+        t.put([0], { json: n }),
+        t.put([1], { json: -n }),
+        t.delete([n + 1]),
+      ]);
+      const { revision } = await kv.put("other", "");
+      if (n % 10 === 0) await kv.etcd.compact({ revision });
+      await untilAnswered(() => view.sync());
+      assert.deepEqual([view.get([0]), view.snapshot().size], [n, 300 - n]);
+    }
+    await writer.put([0], "no number");
+    await untilAnswered(() => view.sync());
+    assert.deepEqual([view.get([0]), view.invalid.size, view.stale], [20, 1, false]);
+    assert.deepEqual([...sums], [0]);
+    assert(errors.length === 1 && errors[0] instanceof ValidationError);
+    proxy.stop();
+  },
+
+  async "history and revisionAt work with cairn, and say so with etcd"(kv) {
+    const { revision } = await kv.put("a", "1");
+    await kv.delete("a");
+    const changes = kv.history("a");
+    if (kind === "etcd") {
+      assert.match((await failure(changes.next())).message, /need cairn/);
+      assert.match((await failure(kv.revisionAt(new Date()))).message, /need cairn/);
+      return;
+    }
+    const seen = [];
+    for await (const { type, entry, time } of changes) seen.push([type, entry.key, time !== null]);
+    assert.deepEqual(seen, [
+      ["delete", "a", true],
+      ["put", "a", true],
+    ]);
+    assert((await kv.revisionAt(new Date(Date.now() + 2000))) > revision);
+  },
+
   async "values are validated, and entries are readable"(kv) {
     const schema = z.object({ level: z.number() });
     assert((await failure(kv.put("a", { json: {}, schema }))) instanceof ValidationError);
@@ -553,6 +603,14 @@ const scenarios: Readonly<Record<string, (kv: Kv) => Promise<void>>> = {
       await root.etcd.userAdd({ name: "bob", password: "secret" });
       await ann.put("a", "2");
       assert.equal((await first).value!.type, "put");
+      const view = await ann.view("", { onError() {} });
+      await root.etcd.userRevokeRole({ name: "ann", role: "app" });
+      await root.put("ann/a", "3");
+      assert.equal((await failure(view.sync())).code, "DENIED");
+      if (kind === "cairn") assert.equal((await failure(ann.history("a").next())).code, "DENIED");
+      await root.etcd.userGrantRole({ user: "ann", role: "app" });
+      await view.sync();
+      assert.equal(view.get("a"), "3");
       await ann.close();
     } finally {
       await root.etcd.authDisable();
