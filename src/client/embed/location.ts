@@ -15,16 +15,17 @@ const ADDRESS = /^\s*(?:https?|unixs?):/i;
 const MISTAKE = /^(?:[\d.]+:\d|\[.*\]:\d|:|~\/|(?:undefined|null)(?:\/|$))/;
 const EXAMPLES = '"./store", "s3://bucket/store", "https://host:2379" or ":memory:"';
 
+export function isCluster(location: unknown): boolean {
+  const urls = [location].flat();
+  return urls.length > 0 && urls.every((url) => ADDRESS.test(url as string));
+}
+
 export function parseLocation(location: unknown): ParsedLocation {
-  if (Array.isArray(location) && location.length > 0) {
-    if (location.every((url) => ADDRESS.test(url)))
-      return { kind: "cluster", text: location.join() };
-  }
+  if (isCluster(location)) return { kind: "cluster", text: String(location) };
   const isUrl = Object.prototype.toString.call(location) === "[object URL]";
   const text = typeof location === "string" || isUrl ? String(location) : "";
   if (text.trim() === "") throw new TypeError(`open needs a location such as ${EXAMPLES}`);
   if (text === ":memory:") return { kind: "memory", text };
-  if (ADDRESS.test(text)) return { kind: "cluster", text };
   if (/^\s*file:\//i.test(text)) return { kind: "directory", text };
   if (!URL_SCHEME.test(text) && !MISTAKE.test(text)) return { kind: "directory", text };
   if (/^\s*\w+:\/\//.test(text))
