@@ -298,7 +298,7 @@ const scenarios: Readonly<Record<string, (kv: Kv) => Promise<void>>> = {
     const write = (n: number) => kv.if([], (t) => [t.put("a", `${n}`), t.put("z", `${n}`)]);
     const { revision } = await write(0);
     for (let n = 1; n <= 5; n++) {
-      const [entries] = await Promise.all([kv.getMany(names, { mayBeOld: n === 5 }), write(n)]);
+      const [entries] = await Promise.all([kv.getMany(names, { serializable: n === 5 }), write(n)]);
       assert.equal(entries.length, names.length);
       assert.equal(entries[0]!.revision, entries.at(-1)!.revision);
     }
