@@ -1,10 +1,13 @@
 /** Groups keys by the path in their names. */
+import { budget, type Steps } from "./budget.ts";
 
 const SLASH = 0x2f;
 const COLON = 0x3a;
 const PARTS = 2;
 /** Longest path to look at, because keys may have any length. */
 const BYTES_MAX = 128;
+/** A group is small if it has less than this fraction of its parent. */
+const SMALL_PART = 0.1;
 
 /**
  * Returns the length of the first two parts of a key's path with their last slash or colon:
@@ -22,4 +25,54 @@ export function groupLength(key: Uint8Array): number {
     parts++;
   }
   return length;
+}
+
+/** Returns the first part of a group's name: "/registry/" of "/registry/pods/", and "user:" of itself. */
+export function parentGroup(name: string): string {
+  return /^.[^/:]*[/:]/s.exec(name)?.[0] ?? name;
+}
+
+/**
+ * Replaces the small groups of a parent by the parent, if together they outweigh its largest group. Keys such as
+ * /jobs/UUID/state then count for /jobs/, while /registry/pods/ stays distinct. `parents` has the sums of all keys
+ * by `parentGroup`, so `groups` need not be complete. The sums in `parents` are modified.
+ */
+export function* foldSmallGroups<Sum>(
+  groups: Map<string, Sum>,
+  parents: ReadonlyMap<string, Sum>,
+  weightOf: (sum: Sum) => number,
+  subtract: (from: Sum, part: Sum) => void,
+): Steps<void> {
+  const isLarge = (sum: Sum, parent: Sum): boolean =>
+    weightOf(sum) >= SMALL_PART * weightOf(parent);
+  const largeGroups = new Map<string, Sum[]>();
+  for (const [name, sum] of groups) {
+    const above = parentGroup(name);
+    const parent = parents.get(above);
+    if (above !== name && parent !== undefined) {
+      const large = largeGroups.get(above) ?? [];
+      largeGroups.set(above, large);
+      if (isLarge(sum, parent)) large.push(sum);
+    }
+    budget.spend(0.25);
+    if (budget.isSpent()) yield;
+  }
+  const kept = new Map<string, Sum[]>();
+  for (const [name, large] of largeGroups) {
+    const [parent, own] = [parents.get(name)!, groups.get(name)];
+    const weights = large.map(weightOf);
+    const smallWeight = weights.reduce((rest, each) => rest - each, weightOf(parent));
+    if (smallWeight - (own ? weightOf(own) : 0) > Math.max(0, ...weights)) {
+      for (const sum of large) subtract(parent, sum);
+      groups.set(name, parent);
+      kept.set(name, [parent, ...large]);
+    }
+    budget.spend(0.25);
+    if (budget.isSpent()) yield;
+  }
+  for (const [name, sum] of groups) {
+    if (kept.get(parentGroup(name))?.includes(sum) === false) groups.delete(name);
+    budget.spend(0.25);
+    if (budget.isSpent()) yield;
+  }
 }

@@ -103,7 +103,7 @@ test("a store without history is measured exactly, from the index, and lists a t
   compact(remove("gone/a"));
   database.probedFile = null;
   const sample = store.beginSpaceSample();
-  expect(runPaced(stepsOf(() => sample.step())).units).toBeWithin(3120, 3200);
+  expect(runPaced(stepsOf(() => sample.step())).units).toBeWithin(3630, 3710);
   const [first, ...others] = sample.result();
   expect(first).toEqual({ prefix: "large/", bytes: 200, errorBytes: 0, keys: 2 });
   expect(others.map(({ bytes }) => bytes)).toEqual(new Array(999).fill(60));
@@ -215,4 +215,23 @@ test("the thousand largest prefixes are listed in any order of writing, and dele
     Array.from({ length: 1000 }, (_, i) => 1058 - i),
   );
   expect(unitsOf(() => sample.result())).toBeCloseTo(1003 / 8);
+});
+
+test("small groups are added up under their parent, and large ones stay distinct", () => {
+  const { put, remove, sample } = openStore();
+  put(3000, (i) => `/jobs/${i}/state`, 1000);
+  put(500, (i) => `/jobs/index/${i}`, 1000);
+  put(1000, (i) => `/registry/pods/${i}`, 1000);
+  put(20, (i) => `/registry/nodes/${i}`, 1000);
+  put(60, (i) => `/app/cfg/${i}`, 1000);
+  const keysByPrefix = () => sample().map(({ prefix, keys }) => [prefix, keys]);
+  const others = [
+    ["/registry/pods/", 1000],
+    ["/jobs/index/", 500],
+    ["/app/cfg/", 60],
+    ["/registry/nodes/", 20],
+  ];
+  expect(keysByPrefix()).toEqual([["/jobs/", 3000], ...others]);
+  remove("/jobs/");
+  expect(keysByPrefix()[0]).toEqual(["/jobs/", 0]);
 });

@@ -5,7 +5,7 @@
  */
 import { budget, type Steps } from "../base/budget.ts";
 import { latin1Text } from "../base/bytes.ts";
-import { groupLength } from "../base/key-prefix.ts";
+import { foldSmallGroups, groupLength, parentGroup } from "../base/key-prefix.ts";
 import { isRevisionKey, LeafProbe, revisionKeyMain } from "../database/index.ts";
 import { ROW_OVERHEAD_BYTES } from "./key-index/index.ts";
 import { recordKey } from "./record.ts";
@@ -47,6 +47,7 @@ class Sum {
 export class SpaceSample {
   readonly #core: () => StoreCore;
   readonly #prefixes = new Map<string, Sum>();
+  readonly #parents = new Map<string, Sum>();
   readonly #steps: Steps<void> = this.#sample();
   /** Number of pages that each probed page stands for. */
   #pagesPerProbe = 1;
@@ -70,7 +71,7 @@ export class SpaceSample {
   /** Returns the largest prefixes, in descending order. */
   result(): PrefixSpace[] {
     const scale = this.#pagesPerProbe;
-    const bytesOf = (sum: Sum): number => Math.round(sum.liveBytes + sum.probedBytes * scale);
+    const bytesOf = this.#bytesOf;
     // Sorting plain numbers first keeps this step short even if every key has a prefix of its own.
     const sizes = Float64Array.from(this.#prefixes.values(), bytesOf).sort();
     const bytesMin = sizes.at(-PREFIXES_MAX) ?? 0;
@@ -87,6 +88,9 @@ export class SpaceSample {
     return largest.sort((a, b) => b.bytes - a.bytes);
   }
 
+  readonly #bytesOf = (sum: Sum): number =>
+    Math.round(sum.liveBytes + sum.probedBytes * this.#pagesPerProbe);
+
   *#sample(): Steps<void> {
     const stride = Math.ceil(this.#core().index.idLimit() / SCANNED_KEYS_MAX);
     for (let id = 1; id < this.#core().index.idLimit(); id += stride) {
@@ -95,6 +99,7 @@ export class SpaceSample {
     }
     const { index } = this.#core();
     if (index.revisionCount() > index.liveCount()) yield* this.#probeHistory();
+    yield* foldSmallGroups(this.#prefixes, this.#parents, this.#bytesOf, subtract);
   }
 
   #addCurrent(id: number, stride: number): void {
@@ -106,9 +111,10 @@ export class SpaceSample {
     const chance = Math.min(1, CHOSEN_KEYS * stride * share);
     if ((id * GOLDEN) % 1 >= chance) return;
     const key = index.copyKey(id);
-    const sum = this.#sumOf(key);
-    sum.keys += stride / chance;
-    sum.liveBytes += ((key.length + valueBytes + ROW_OVERHEAD_BYTES) * stride) / chance;
+    for (const sum of this.#sumsOf(key)) {
+      sum.keys += stride / chance;
+      sum.liveBytes += ((key.length + valueBytes + ROW_OVERHEAD_BYTES) * stride) / chance;
+    }
   }
 
   /** The order of the pages is even wherever it stops, and reaches each page of a small file exactly once. */
@@ -139,24 +145,36 @@ export class SpaceSample {
     const main = revisionKeyMain(row);
     if (id === 0 || !index.locate(id, main) || index.foundMain !== main) return;
     if (index.isLive(id) && index.mod(id) === main) return;
-    const sum = this.#sumOf(key);
-    sum.probedBytes += bytes;
-    // A prefix without keys is shown as deleted, which it is not if the sample has only missed them.
-    if (index.isLive(id)) sum.keys ||= 1;
+    for (const sum of this.#sumsOf(key)) {
+      sum.probedBytes += bytes;
+      // A prefix without keys is shown as deleted, which it is not if the sample has only missed them.
+      if (index.isLive(id)) sum.keys ||= 1;
+    }
   };
 
-  #sumOf(key: Uint8Array): Sum {
+  /** Returns the sums of the key's group and of its parent. */
+  #sumsOf(key: Uint8Array): Sum[] {
     budget.spend(KEY_UNITS);
     budget.spendItem(key.length);
     const prefix = latin1Text(key.subarray(0, groupLength(key)));
-    const sum = this.#prefixes.get(prefix) ?? new Sum();
-    this.#prefixes.set(prefix, sum);
-    return sum;
+    return [sumIn(this.#prefixes, prefix), sumIn(this.#parents, parentGroup(prefix))];
   }
 
   #units(): number {
     return this.#spentUnits + budget.total - this.#stepStart;
   }
+}
+
+function sumIn(sums: Map<string, Sum>, name: string): Sum {
+  const sum = sums.get(name) ?? new Sum();
+  sums.set(name, sum);
+  return sum;
+}
+
+function subtract(from: Sum, part: Sum): void {
+  from.liveBytes -= part.liveBytes;
+  from.probedBytes -= part.probedBytes;
+  from.keys = Math.max(0, from.keys - part.keys);
 }
 
 function greatestCommonDivisor(a: number, b: number): number {

@@ -96,3 +96,16 @@ test("pages of a list and lists in transactions count as one list", () => {
   for (const { served } of calls) served.succeed({});
   expect(usage.report().lists).toMatchObject([{ name: "/pods/*", calls: 3 }]);
 });
+
+test("calls for more small groups than are tracked count for their parent", () => {
+  const { usage, call } = setup();
+  const put = (key) => call("Put", { key: utf8(key) }).served.succeed({});
+  for (let i = 0; i < 250; i++) {
+    put(`/jobs/${i}/state`);
+    if (i % 10 === 0) put("/registry/pods/web");
+  }
+  expect(usage.report().prefixes).toMatchObject([
+    { name: "/jobs/", calls: 250 },
+    { name: "/registry/pods/", calls: 25 },
+  ]);
+});

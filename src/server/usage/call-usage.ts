@@ -14,7 +14,9 @@ import {
   type StreamCall,
   type UnaryCall,
 } from "../../api/index.ts";
+import { runSteps } from "../../base/budget.ts";
 import { HeavyHitters } from "../../base/heavy-hitters.ts";
+import { foldSmallGroups, parentGroup } from "../../base/key-prefix.ts";
 import type { Clock } from "../../io/index.ts";
 import type { Access } from "../access/access.ts";
 import { hostOf } from "../access/shared-places.ts";
@@ -55,6 +57,7 @@ class Window {
   readonly startMs: number;
   readonly clients = new HeavyHitters(NAMES_MAX, newTotals);
   readonly prefixes = new HeavyHitters(NAMES_MAX, newTotals);
+  readonly parents = new HeavyHitters(NAMES_MAX, newTotals);
   readonly lists = new HeavyHitters(NAMES_MAX, newTotals);
 
   constructor(startMs: number) {
@@ -105,11 +108,14 @@ export class CallUsage {
 
   report(): CallUseReport {
     const windows = this.#windows();
+    const prefixes = joined(windows.map(({ prefixes }) => prefixes));
+    const parents = joined(windows.map(({ parents }) => parents));
+    runSteps(foldSmallGroups(prefixes, parents, weightOf, subtract));
     return {
       seconds: (this.#parts.clock.monotonicMs() - windows[0]!.startMs) / 1000,
-      clients: joined(windows.map(({ clients }) => clients)),
-      prefixes: joined(windows.map(({ prefixes }) => prefixes)),
-      lists: joined(windows.map(({ lists }) => lists)),
+      clients: heaviest(joined(windows.map(({ clients }) => clients))),
+      prefixes: heaviest(prefixes),
+      lists: heaviest(joined(windows.map(({ lists }) => lists))),
     };
   }
 
@@ -140,9 +146,7 @@ export class CallUsage {
     const { calls, keys, bytes, seconds } = use;
     const [, window] = this.#windows();
     const add = (hitters: HeavyHitters<Totals>, name: string): void => {
-      // A caller that is heavy in calls, bytes or time must stay in the list, so one call, one
-      // kilobyte and one millisecond weigh equally.
-      const totals = hitters.add(name, stoodFor * (calls + bytes / 1024 + seconds * 1000));
+      const totals = hitters.add(name, stoodFor * weightOf(use));
       totals.calls += stoodFor * calls;
       totals.keys += stoodFor * keys;
       totals.bytes += stoodFor * bytes;
@@ -153,6 +157,7 @@ export class CallUsage {
     const host = hostOf(context.peerAddress);
     add(window.clients, user === "" ? host : `${user}@${host}`);
     add(window.prefixes, subject.prefix);
+    add(window.parents, parentGroup(subject.prefix));
     if (subject.list !== "") add(window.lists, subject.list);
   }
 
@@ -173,21 +178,37 @@ function newTotals(): Totals {
   return { calls: 0, keys: 0, bytes: 0, seconds: 0, slowestSeconds: 0 };
 }
 
-/** Merges the windows, which may be the same one, and returns the heaviest names. */
-function joined(windows: readonly HeavyHitters<Totals>[]): CallUse[] {
-  const sums = new Map<string, { weight: number; use: CallUse }>();
+/**
+ * A caller that is heavy in calls, bytes or time must stay in the list, so one call, one kilobyte and one
+ * millisecond weigh equally.
+ */
+function weightOf({ calls, bytes, seconds }: Use): number {
+  return calls + bytes / 1024 + seconds * 1000;
+}
+
+function subtract(from: Totals, part: Totals): void {
+  for (const field of ["calls", "keys", "bytes", "seconds"] as const) {
+    from[field] = Math.max(0, from[field] - part[field]);
+  }
+}
+
+/** Merges the windows, which may be the same one. */
+function joined(windows: readonly HeavyHitters<Totals>[]): Map<string, CallUse> {
+  const sums = new Map<string, CallUse>();
   for (const hitters of new Set(windows)) {
-    for (const { name, weight, totals } of hitters.list()) {
-      const sum = sums.get(name) ?? { weight: 0, use: { name, ...newTotals() } };
+    for (const { name, totals } of hitters.list()) {
+      const sum = sums.get(name) ?? { name, ...newTotals() };
       sums.set(name, sum);
-      sum.weight += weight;
-      sum.use.calls += totals.calls;
-      sum.use.keys += totals.keys;
-      sum.use.bytes += totals.bytes;
-      sum.use.seconds += totals.seconds;
-      sum.use.slowestSeconds = Math.max(sum.use.slowestSeconds, totals.slowestSeconds);
+      sum.calls += totals.calls;
+      sum.keys += totals.keys;
+      sum.bytes += totals.bytes;
+      sum.seconds += totals.seconds;
+      sum.slowestSeconds = Math.max(sum.slowestSeconds, totals.slowestSeconds);
     }
   }
-  const heaviest = [...sums.values()].sort((a, b) => b.weight - a.weight);
-  return heaviest.slice(0, LISTED_MAX).map(({ use }) => use);
+  return sums;
+}
+
+function heaviest(uses: ReadonlyMap<string, CallUse>): CallUse[] {
+  return [...uses.values()].sort((a, b) => weightOf(b) - weightOf(a)).slice(0, LISTED_MAX);
 }
