@@ -54,6 +54,7 @@ export const clusterOverview = z.strictObject({
   summary: z.string(),
   findings: z.array(
     z.strictObject({
+      check: z.string().check(z.describe("Name of the check of `doctor`, such as archive.")),
       severity: z.enum(["fault", "risk"]),
       text: z.string(),
       remedy: z.string(),

@@ -1,6 +1,6 @@
 /** Door of the answers that both the HTTP API and the console know. */
 
-export { type AccessOverview, accessOverview } from "./access-overview.ts";
+export { type AccessOverview, accessOverview, type ShownPermission } from "./access-overview.ts";
 export { type ArchiveOverview, archiveOverview } from "./archive-overview.ts";
 export { type ClusterOverview, clusterOverview } from "./cluster-overview.ts";
 export { type Diagnostics, diagnostics } from "./diagnostics.ts";

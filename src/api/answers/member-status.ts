@@ -1,6 +1,7 @@
 /** Schema of the response of /status. */
 import * as z from "zod/mini";
 import { PEER_CAUSES } from "../../base/causes.ts";
+import { permission } from "./access-overview.ts";
 
 const archiveConflict = z.object({
   kind: z
@@ -109,6 +110,13 @@ export const memberStatus = z.strictObject({
   isRoot: z
     .boolean()
     .check(z.describe("True if the user has the root role or if authentication is disabled.")),
+  permissions: z
+    .optional(z.array(permission))
+    .check(
+      z.describe(
+        "Merged ranges that a user without the root role may read and write. Omitted if there are very many.",
+      ),
+    ),
   peerProblems: z
     .array(peerProblem)
     .check(

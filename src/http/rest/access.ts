@@ -1,6 +1,6 @@
 /** Users, and the keys that their roles let them read and write. */
 import * as z from "zod/mini";
-import { accessOverview } from "../../api/answers/index.ts";
+import { accessOverview, type ShownPermission } from "../../api/answers/index.ts";
 import {
   decodePermission,
   errRoleNotFound,
@@ -10,12 +10,25 @@ import {
   PermissionType,
   PieceReader,
 } from "../../api/index.ts";
-import { equalBytes, prefixRangeEnd, utf8Text } from "../../base/bytes.ts";
+import {
+  concatBytes,
+  EMPTY_BYTES,
+  equalBytes,
+  latin1Text,
+  prefixRangeEnd,
+  utf8Text,
+} from "../../base/bytes.ts";
 import { streamedResponse, type Texts } from "../fetch/streamed-response.ts";
 import { JSON_TYPE } from "./answers.ts";
 import { jsonTexts } from "./json-texts.ts";
 import { HEADER_TAG, hold } from "./member-calls.ts";
-import { type Call, type Operation, operation } from "./operation.ts";
+import { jsonBytes } from "./names.ts";
+import { type Call, type KeyRange, type Operation, operation } from "./operation.ts";
+
+/** Maximum number and size of the ranges in /status, which clients poll. */
+const OWN_RANGES_MAX = 500;
+const OWN_BYTES_MAX = 64 * 1024;
+const NUL = new Uint8Array([0]);
 
 export const accessOperation: Operation = operation({
   method: "GET",
@@ -105,11 +118,32 @@ function shownPermission({ permType, key, range_end }: Permission): object {
   return { read, write, ...reachOf(key, range_end) };
 }
 
+/** Returns the merged permissions of a caller without the root role, unless they are too many. */
+export function ownPermissions({ member, caller }: Call): ShownPermission[] | undefined {
+  const ranges = member.rangesOf(caller);
+  if (ranges === null) return undefined;
+  const all = [...ranges.readable, ...ranges.writable];
+  const bytes = all.reduce((sum, { start, end }) => sum + start.length + (end?.length ?? 0), 0);
+  if (all.length > OWN_RANGES_MAX || bytes > OWN_BYTES_MAX) return undefined;
+  const permissions = new Map<string, ShownPermission>();
+  const permissionFor = ({ start, end }: KeyRange): ShownPermission => {
+    const isKey = end !== null && equalBytes(end, concatBytes([start, NUL]));
+    const id = `${start.length} ${latin1Text(start)}${latin1Text(end ?? NUL)}`;
+    const reach = Object.entries(reachOf(start, isKey ? EMPTY_BYTES : (end ?? NUL)));
+    const shown = Object.fromEntries(reach.map(([name, key]) => [name, jsonBytes(key)]));
+    if (!permissions.has(id)) permissions.set(id, { read: false, write: false, ...shown });
+    return permissions.get(id)!;
+  };
+  for (const range of ranges.readable) permissionFor(range).read = true;
+  for (const range of ranges.writable) permissionFor(range).write = true;
+  return [...permissions.values()];
+}
+
 /** Says for which keys a range stands. A zero byte begins before every key, and as an end it means none. */
-function reachOf(key: Uint8Array, end: Uint8Array): object {
+function reachOf(key: Uint8Array, end: Uint8Array): Record<string, Uint8Array> {
   const isZero = ({ length, 0: first }: Uint8Array) => length === 1 && first === 0;
   if (end.length === 0) return { key };
-  if (isZero(end) && (key.length === 0 || isZero(key))) return { prefix: "" };
+  if (isZero(end) && (key.length === 0 || isZero(key))) return { prefix: EMPTY_BYTES };
   if (equalBytes(prefixRangeEnd(key), end) && !isZero(end)) return { prefix: key };
   return { from: key, ...(isZero(end) ? {} : { to: end }) };
 }

@@ -2,6 +2,7 @@
 import * as z from "zod/mini";
 import { clusterOverview, memberStatus } from "../../api/answers/index.ts";
 import { EtcdError } from "../../api/index.ts";
+import { ownPermissions } from "./access.ts";
 import { jsonAnswer } from "./answers.ts";
 import { operation } from "./operation.ts";
 
@@ -31,5 +32,9 @@ export const statusOperation = operation({
     200: "The status as this member sees it. The request needs neither authentication nor a quorum.",
   },
   result: memberStatus,
-  run: async ({ caller, member }) => jsonAnswer(member.readStatus(caller)),
+  async run(call) {
+    const status = call.member.readStatus(call.caller);
+    const permissions = status.isCatchingUp ? undefined : ownPermissions(call);
+    return jsonAnswer({ ...status, permissions });
+  },
 });

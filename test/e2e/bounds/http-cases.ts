@@ -174,7 +174,7 @@ export const HTTP_CASES: Record<string, readonly HttpCase[]> = {
       },
     },
   ],
-  "GET /leases": [at("/leases")],
+  "GET /leases": [at("/leases"), at("/leases?locks&find=0")],
   "GET /access": [at("/access", GROWS)],
   "GET /archive": [at("/archive", { error: /^404/ })],
   "POST /restore": [at("/restore?revision=2", { error: /^400/ })],
