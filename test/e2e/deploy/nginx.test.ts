@@ -1,16 +1,11 @@
 // Three members behind nginx, with the shipped configuration and with nginx's defaults, while a follower is frozen.
 import { afterAll, beforeAll, expect, test } from "bun:test";
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
-import { onFreePorts } from "../../../src/client/embed/free-ports.ts";
 import { type Cluster, startCluster } from "../../../src/client/embed/testing/index.ts";
 import { connect } from "../../../src/client/public/index.ts";
 import { long, needs } from "../../support/marks.ts";
-import { repositoryDirectory } from "../../support/reference.ts";
+import { SHIPPED, startNginx as start } from "../../support/nginx.ts";
 import { until } from "../../support/until.ts";
 
-const SHIPPED = readFileSync(join(repositoryDirectory, "deploy", "nginx", "cairn.conf"), "utf8");
 const DEFAULTS = `
   upstream cairn { server 10.0.0.1:2379; server 10.0.0.2:2379; server 10.0.0.3:2379; }
   server { listen 127.0.0.1:8379; location / { proxy_pass http://cairn; } }`;
@@ -18,37 +13,11 @@ const DEFAULTS = `
 const TURNS = [1, 2, 3, 4, 5, 6, 7, 8, 9];
 
 let cluster: Cluster;
-let directory: string;
-const proxies: Bun.Subprocess[] = [];
+const proxies = new AsyncDisposableStack();
 
 /** Starts nginx in front of the cluster, and returns its URL. */
-function startNginx(configuration: string, urls = cluster.urls): Promise<string> {
-  return onFreePorts(1, async ([port]) => {
-    const prefix = mkdtempSync(join(directory, "nginx-"));
-    const site = configuration
-      .replace("127.0.0.1:8379", `127.0.0.1:${port}`)
-      .replace(/10\.0\.0\.(\d):2379/g, (_, n) => new URL(urls[n - 1]!).host);
-    const paths = ["client_body", "proxy", "fastcgi", "uwsgi", "scgi"].map(
-      (name) => `${name}_temp_path ${name};`,
-    );
-    writeFileSync(
-      join(prefix, "nginx.conf"),
-      `daemon off; master_process off; pid nginx.pid; error_log error.log; events {}
-       http { access_log off; ${paths.join(" ")} ${site} }`,
-    );
-    const command = ["nginx", "-p", prefix, "-c", "nginx.conf", "-e", "error.log"];
-    const nginx = Bun.spawn(command, { stderr: "inherit" });
-    proxies.push(nginx);
-    const url = `http://127.0.0.1:${port}`;
-    const isUp = () =>
-      fetch(`${url}/version`).then(
-        ({ ok }) => ok,
-        () => false,
-      );
-    await until(async () => nginx.exitCode !== null || (await isUp()));
-    if (nginx.exitCode !== null) throw new Error(readFileSync(join(prefix, "error.log"), "utf8"));
-    return url;
-  });
+async function startNginx(configuration: string, urls = cluster.urls): Promise<string> {
+  return proxies.use(await start(configuration, urls)).url;
 }
 
 /** Prepares the JavaScript client's leases and watches, and returns the check to run while the member is frozen. */
@@ -110,13 +79,10 @@ async function statusesOf(url: string, init: RequestInit = {}): Promise<number[]
 long.describe("a cluster behind one URL", () =>
   needs("nginx").describe("with nginx", () => {
     beforeAll(async () => {
-      directory = mkdtempSync(join(tmpdir(), "cairn-nginx-"));
       cluster = await startCluster({ flags: { "election-timeout": 5000 } });
     });
     afterAll(async () => {
-      for (const nginx of proxies) nginx.kill("SIGKILL");
-      await Promise.all([cluster.stop(), ...proxies.map(({ exited }) => exited)]);
-      rmSync(directory, { recursive: true });
+      await Promise.all([cluster.stop(), proxies.disposeAsync()]);
     });
 
     test("reads, renewals, keyed writes and watches move past a frozen member", async () => {
