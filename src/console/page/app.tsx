@@ -10,14 +10,15 @@ import { Load } from "./load/load.tsx";
 import { Login } from "./login.tsx";
 import { OutageBanner } from "./outage-banner.tsx";
 import { Overview } from "./overview/overview.tsx";
-import { Confirmation } from "./parts/dialog.tsx";
+import { Confirmation, Dialog } from "./parts/dialog.tsx";
 import { Logo } from "./parts/icon.tsx";
 import { ProblemNote, Waiting } from "./parts/states.tsx";
 import { addressOf, useAddress } from "./state/address.ts";
-import { discardDraft, useDrafts } from "./state/drafts.ts";
+import { useDrafts } from "./state/drafts.ts";
 import { textOfName } from "./state/key-name.ts";
-import { askForLogin, useSession } from "./state/session.ts";
-import { useConnection, useIsRestricted } from "./state/status.ts";
+import { type May, ownStart, useMay } from "./state/permissions.ts";
+import { logOut, setRenewing, useSession } from "./state/session.ts";
+import { useConnection } from "./state/status.ts";
 import { countOf } from "./text/format.ts";
 import { visibleName } from "./text/visible.ts";
 import { JobDialog } from "./transfer/job-dialog.tsx";
@@ -26,29 +27,36 @@ interface View {
   readonly path: string;
   readonly name: string;
   readonly show: () => Child;
-  readonly needsRoot?: boolean;
+  readonly isAllowed?: (may: May) => boolean;
 }
+
+const isRoot = (may: May): boolean => may("administer");
+const readsKeys = (may: May): boolean => may("browse");
 
 const VIEWS: readonly View[] = [
   { path: "", name: "Overview", show: () => <Overview /> },
   { path: "keys", name: "Keys", show: () => <Keys /> },
-  { path: "load", name: "Load", show: () => <Load />, needsRoot: true },
-  { path: "leases", name: "Leases", show: () => <Leases /> },
-  { path: "access", name: "Access", show: () => <Access />, needsRoot: true },
-  { path: "archive", name: "Archive", show: () => <Archive /> },
+  { path: "load", name: "Load", show: () => <Load />, isAllowed: isRoot },
+  { path: "leases", name: "Leases", show: () => <Leases />, isAllowed: readsKeys },
+  { path: "access", name: "Access", show: () => <Access />, isAllowed: isRoot },
+  { path: "archive", name: "Archive", show: () => <Archive />, isAllowed: readsKeys },
 ];
 
 export function App() {
   const { view: path, fields } = useAddress();
-  const { isLoginNeeded } = useSession();
+  const { login, state: session } = useSession();
+  const isLoginNeeded = session === "needed";
   const { status, state } = useConnection();
-  const isRestricted = useIsRestricted();
+  const may = useMay();
   const view = VIEWS.find((each) => each.path === path);
-  const name = fields.key ?? fields.prefix;
+  // The browser keeps the titles of earlier pages after a logout.
+  const name = login === null && !isLoginNeeded ? (fields.key ?? fields.prefix) : undefined;
   const title = name ? visibleName(textOfName(name)) : (view?.name ?? "Not found");
   useEffect(() => {
+    if (session === "closed") return;
     document.title = [title, status?.name, "cairn"].filter(Boolean).join(" · ");
   }, [title, status?.name]);
+  if (session === "closed") return null;
   // The overview has the outage as its headline.
   const hasBanner = path !== "" || isLoginNeeded || state === "unreachable";
   return (
@@ -59,11 +67,12 @@ export function App() {
         </a>
         <nav aria-label="Views">
           {VIEWS.map(
-            ({ path: own, name, needsRoot }, index) =>
-              !(needsRoot && isRestricted) && (
+            ({ path: own, name, isAllowed }, index) =>
+              !isLoginNeeded &&
+              isAllowed?.(may) !== false && (
                 <a
                   key={own}
-                  href={addressOf(own)}
+                  href={addressOf(own, own === "keys" ? ownStart(status) : {})}
                   data-hotkey={index + 1}
                   aria-current={own === path ? "page" : undefined}
                 >
@@ -77,15 +86,21 @@ export function App() {
       </header>
       <ContextBar />
       {hasBanner && <OutageBanner />}
+      {session === "ended" && <Login />}
+      {session === "renewing" && (
+        <Dialog title="Log in" onClose={() => setRenewing(false)}>
+          <Login />
+        </Dialog>
+      )}
       <main id="main">{isLoginNeeded ? <Login /> : <Content key={path} view={view} />}</main>
-      <JobDialog />
+      {!isLoginNeeded && <JobDialog />}
     </>
   );
 }
 
 function Content({ view }: { readonly view: View | undefined }) {
   const { state } = useConnection();
-  const isRestricted = useIsRestricted();
+  const may = useMay();
   if (view === undefined) {
     return (
       <p class="page empty">
@@ -101,10 +116,11 @@ function Content({ view }: { readonly view: View | undefined }) {
       </div>
     );
   }
-  if (view.needsRoot && isRestricted) {
+  if (view.isAllowed?.(may) === false) {
     return (
       <p class="page empty">
-        This view requires the root role. <a href={addressOf("keys")}>Go to your keys</a>
+        This view requires {view.isAllowed === isRoot ? "the root role" : "permission to read keys"}
+        . <a href={addressOf("keys")}>Go to your keys</a>
       </p>
     );
   }
@@ -115,20 +131,16 @@ function Content({ view }: { readonly view: View | undefined }) {
 }
 
 function User() {
-  const { user } = useSession();
+  const { login } = useSession();
   const { status } = useConnection();
   const drafts = useDrafts();
   const [isConfirming, setIsConfirming] = useState(false);
   // A user with a client certificate cannot log out.
-  if (user === null) return status?.user ? <span class="user">{status.user}</span> : null;
-  const logOut = () => {
-    for (const { id } of drafts) discardDraft(id);
-    askForLogin();
-  };
+  if (login === null) return status?.user ? <span class="user">{status.user}</span> : null;
   const onClick = () => (drafts.length > 0 ? setIsConfirming(true) : logOut());
   return (
     <div class="user">
-      {user}{" "}
+      {login.user}{" "}
       <button type="button" class="quiet" onClick={onClick}>
         Log out
       </button>

@@ -1,7 +1,7 @@
 /** Names the cluster and the serving member above every view. */
 import { DraftList } from "./keys/draft-list.tsx";
+import { isReadOnly } from "./state/permissions.ts";
 import { useConnection } from "./state/status.ts";
-import { mayWrite } from "./state/writes.ts";
 
 export function ContextBar() {
   const { status, state } = useConnection();
@@ -23,7 +23,7 @@ export function ContextBar() {
       )}
       <span class="mode">
         <DraftList />
-        {!mayWrite() && (
+        {isReadOnly() && (
           <span>
             Read-only. Editing requires <code>--console=write</code>.
           </span>

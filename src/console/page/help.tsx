@@ -1,16 +1,17 @@
 import { useState } from "hono/jsx/dom";
 import { Dialog } from "./parts/dialog.tsx";
 
-const KEYS: readonly (readonly [key: string, meaning: string])[] = [
-  ["1 … 6", "Switch views"],
-  ["/", "Search keys"],
-  ["↑ ↓", "Move through the tree"],
-  ["→ ←", "Expand or collapse a prefix"],
-  ["Enter", "Open the selected key or the first match"],
-  ["e", "Edit the key, if editing is enabled"],
-  ["n", "Create a key"],
-  ["Delete", "Delete the key or prefix, after confirmation"],
-  ["Esc", "Leave a field or close a dialog"],
+/** The third item selects what a shortcut acts on. It is listed only while the page has that. */
+const KEYS: readonly (readonly [key: string, meaning: string, target: string])[] = [
+  ["1 … 6", "Switch views", "[data-hotkey='1']"],
+  ["/", "Search keys", "[data-hotkey='2']"],
+  ["↑ ↓", "Move through the tree", ".tree"],
+  ["→ ←", "Expand or collapse a prefix", ".tree"],
+  ["Enter", "Open the selected key or the first match", ".keys"],
+  ["e", "Edit the key", "[data-hotkey=e]"],
+  ["n", "Create a key", "[data-hotkey=n]"],
+  ["Delete", "Delete the key or prefix, after confirmation", "[data-hotkey=Delete]"],
+  ["Esc", "Leave a field or close a dialog", "body"],
 ];
 
 export function Help() {
@@ -29,7 +30,7 @@ export function Help() {
       {isOpen && (
         <Dialog title="Keyboard shortcuts" onClose={() => setIsOpen(false)}>
           <dl class="hotkeys">
-            {KEYS.map(([key, meaning]) => (
+            {KEYS.filter(([, , target]) => document.querySelector(target)).map(([key, meaning]) => (
               <div key={key}>
                 <dt>
                   <kbd>{key}</kbd>

@@ -1,12 +1,14 @@
 import { useRef } from "hono/jsx/dom";
 import { useAction } from "./parts/action.ts";
+import { useElementEffect } from "./parts/element-effect.ts";
 import { ProblemNote } from "./parts/states.tsx";
 import { hasDrafts } from "./state/drafts.ts";
 import { send } from "./state/requests.ts";
-import { keepLogin } from "./state/session.ts";
+import { keepLogin, useSession } from "./state/session.ts";
 
 /** Asks for user and password. With a client certificate no form is needed. */
 export function Login() {
+  const { login, state } = useSession();
   const form = useRef<HTMLFormElement>(null);
   const { isBusy, problem, run } = useAction(async () => {
     const given = new FormData(form.current!);
@@ -19,25 +21,38 @@ export function Login() {
     event.preventDefault();
     void run();
   };
+  // Above a view, the form leaves the focus alone, because the user may be typing.
+  const focus = (element: HTMLFormElement) => {
+    if (state === "ended") element.scrollIntoView({ block: "nearest" });
+    else if (!element.contains(document.activeElement)) element.querySelector("input")!.focus();
+  };
+  useElementEffect(form, focus, []);
   return (
-    <form ref={form} class="login" onSubmit={submit}>
-      <h1>Log in</h1>
-      <p>Authentication is enabled. The console shows what your roles permit.</p>
-      {hasDrafts() && (
-        <p class="caution">Your unsaved drafts are kept, unless another user logs in here.</p>
+    <form ref={form} class={`login ${state}`} onSubmit={submit}>
+      {login === null ? (
+        <>
+          <h1>Log in</h1>
+          <p>Authentication is enabled. The console shows what your roles permit.</p>
+        </>
+      ) : (
+        <p role="alert">
+          <strong>Your session has ended.</strong> Its token has expired, the user has changed, or a
+          member has restarted. Nothing is updated or saved until you log in again.
+          {hasDrafts() && " Your unsaved drafts are kept, unless another user logs in here."}
+        </p>
       )}
       <label>
         User
-        <input name="name" autocomplete="username" required autofocus />
+        <input name="name" autocomplete="username" required />
       </label>
       <label>
         Password
         <input name="password" type="password" autocomplete="current-password" required />
       </label>
-      {problem !== "" && <ProblemNote text={problem} />}
       <button type="submit" class="main" disabled={isBusy}>
         Log in
       </button>
+      {problem !== "" && <ProblemNote text={problem} />}
     </form>
   );
 }

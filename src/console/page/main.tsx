@@ -3,14 +3,16 @@ import { App } from "./app.tsx";
 import { listenForHotkeys } from "./hotkeys.ts";
 import { followLinks } from "./state/address.ts";
 import { hasDrafts } from "./state/drafts.ts";
+import { guardSession, session } from "./state/session.ts";
 import { pollStatus } from "./state/status.ts";
 import { isJobRunning } from "./transfer/job.ts";
 
+guardSession();
 followLinks();
 listenForHotkeys();
 pollStatus();
 // A page cannot tell a reload from a closing tab, so the browser asks before either.
 addEventListener("beforeunload", (event) => {
-  if (hasDrafts() || isJobRunning()) event.preventDefault();
+  if (session().state !== "closed" && (hasDrafts() || isJobRunning())) event.preventDefault();
 });
 render(<App />, document.getElementById("app")!);

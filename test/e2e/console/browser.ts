@@ -12,8 +12,13 @@ export const SIZES = {
   small: { width: 390, height: 844 },
 } as const;
 
-export function openBrowser(): Promise<Browser> {
-  return chromium.launch({ executablePath: PROGRAM!, args: ["--no-sandbox", "--disable-gpu"] });
+/** Playwright loses track of a page that comes from the back/forward cache, so that is off by default. */
+export function openBrowser(usesPageCache = false): Promise<Browser> {
+  return chromium.launch({
+    executablePath: PROGRAM!,
+    args: ["--no-sandbox", "--disable-gpu"],
+    ignoreDefaultArgs: usesPageCache ? ["--disable-back-forward-cache"] : [],
+  });
 }
 
 /** Collects what a page complains about: errors of its script, and requests that its policy stops. */
@@ -24,6 +29,24 @@ export function problemsOf(page: Page): string[] {
     if (message.type() === "error") problems.push(message.text());
   });
   return problems;
+}
+
+/** Collects the responses with an error status. `check` fails for those that `allow` has not named, and starts over. */
+export function failuresOf(page: Page) {
+  const failures: { status: number; url: string }[] = [];
+  const allowed = new Set<number>();
+  page.on("response", (response) => {
+    if (response.status() >= 400) failures.push({ status: response.status(), url: response.url() });
+  });
+  return {
+    allow: (...statuses: number[]) => statuses.forEach(allowed.add, allowed),
+    check() {
+      const unexpected = failures.splice(0).filter(({ status }) => !allowed.has(status));
+      allowed.clear();
+      if (unexpected.length > 0)
+        throw new Error(`unexpected responses: ${JSON.stringify(unexpected)}`);
+    },
+  };
 }
 
 /** Waits until a view has all of its data. */

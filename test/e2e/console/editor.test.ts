@@ -4,7 +4,7 @@ import { afterAll, beforeAll, expect, test } from "bun:test";
 import { writeKeys } from "./made-up-store.ts";
 import { type ConsoleMember, startFilled } from "./member.ts";
 import { describeInBrowser, openTab } from "./suite.ts";
-import { limitAccess } from "./users.ts";
+import { addTenant, endTokens, limitAccess } from "./users.ts";
 
 /** Draws no frame, as in a background tab. The returned function draws those that are waiting, and counts them. */
 async function holdFrames(page) {
@@ -123,6 +123,7 @@ describeInBrowser("the console's editor", (browser) => {
   test("a conflict shows the other change, and either side can win", async () => {
     await using tab = await edit("notes/shared", "host: a\nport: 1", "host: a\nport: 2");
     const { page, press } = tab;
+    tab.allow(412);
     const theirChange = (text: string) =>
       page.locator(".conflict .added", { hasText: text }).waitFor();
     await writeKeys(member.url, [["notes/shared", "host: b\nport: 1"]]);
@@ -146,6 +147,7 @@ describeInBrowser("the console's editor", (browser) => {
   test("a key that was deleted during the edit can be created again", async () => {
     await using tab = await edit("notes/gone", "old", "mine");
     await fetch(`${member.url}/kv/notes/gone`, { method: "DELETE" });
+    tab.allow(404, 412);
     await tab.page.reload();
     await tab.press("Save");
     await tab.see("the key was deleted while you were editing");
@@ -156,6 +158,7 @@ describeInBrowser("the console's editor", (browser) => {
   test("a new key may have a time to live, and replaces no other key unasked", async () => {
     await using tab = await openTab(browser(), member.url);
     const { page, press } = tab;
+    tab.allow(412);
     await tab.open("/keys?prefix=config/shop/&new");
     await page.locator("input[name=name]:focus").fill("config/shop/banner");
     await page.getByLabel("Time to live").fill("1h");
@@ -173,9 +176,11 @@ describeInBrowser("the console's editor", (browser) => {
   });
 
   test("a new key keeps its time to live if it overwrites another", async () => {
-    await writeKeys(member.url, [["notes/taken", "old"]]);
+    // Neither the same value nor an expiry shows that the key was saved.
+    await fetch(`${member.url}/kv/notes/taken?ttl=9h`, { method: "PUT", body: "mine" });
     await using tab = await openTab(browser(), member.url);
     const { page, press } = tab;
+    tab.allow(412);
     await tab.open("/keys?prefix=notes/&new");
     await page.locator("input[name=name]:focus").fill("notes/taken");
     await page.getByLabel("Time to live").fill("1h");
@@ -184,7 +189,7 @@ describeInBrowser("the console's editor", (browser) => {
     await tab.see("makes it expire after 1h");
     await press("Overwrite with mine");
     await page.waitForURL("**/keys?key=notes/taken");
-    expect(await read("notes/taken")).toMatchObject({ value: "mine", lease: expect.any(String) });
+    expect(await read("notes/taken")).toMatchObject({ version: 2, ttlMs: 3_600_000 });
   });
 
   test("an editor that is left before the browser draws it causes no error", async () => {
@@ -241,22 +246,27 @@ describeInBrowser("the console's editor", (browser) => {
   });
 
   test("a draft is discarded if another user logs in, or after a confirmed logout", async () => {
+    await addTenant(member.url);
+    await writeKeys(member.url, [["team/banner", "Free shipping until Sunday"]]);
     await limitAccess(member.url);
     await using tab = await openTab(browser(), member.url);
     const { page, press, see } = tab;
-    await tab.open("/keys?key=config/shop/banner&edit");
-    await tab.logIn("ann", "word");
-    await page.locator("textarea:focus").fill("written by ann");
-    const logInAgain = async (user: string, password: string) => {
-      await page.evaluate(() => sessionStorage.removeItem("cairn-session"));
-      await page.reload();
-      await see("Your unsaved drafts are kept");
-      await tab.logIn(user, password);
-      return page.locator("textarea:focus").inputValue();
-    };
-    expect(await logInAgain("ann", "word")).toBe("written by ann");
-    expect(await logInAgain("root", "secret")).toBe("Free shipping until Sunday");
-    expect(await page.evaluate(() => JSON.stringify(sessionStorage))).not.toContain("by ann");
+    await tab.open("/keys?key=team/banner&edit");
+    await tab.logIn("tom", "word");
+    await page.locator("textarea:focus").fill("written by tom");
+    await endTokens(member.url, "tom", "word");
+    await page.reload();
+    await see("Your unsaved drafts are kept");
+    await page.reload();
+    await tab.logIn("tom", "word");
+    expect(await page.locator("textarea:focus").inputValue()).toBe("written by tom");
+    await endTokens(member.url, "tom", "word");
+    await press("Save");
+    await tab.logIn("root", "secret");
+    await see("Recent activity");
+    await tab.open("/keys?key=team/banner&edit");
+    expect(await page.locator("textarea:focus").inputValue()).toBe("Free shipping until Sunday");
+    expect(await page.evaluate(() => JSON.stringify(sessionStorage))).not.toContain("by tom");
     await page.locator("textarea:focus").fill("written by root");
     await press("Log out");
     await tab.checkView("log-out");

@@ -86,6 +86,19 @@ export async function writeKeys(url: string, all: readonly Write[]): Promise<voi
   }
 }
 
+/** Writes keys whose names end in the numbers from 1000 on. */
+export async function writeNumbered(url: string, prefix: string, count: number): Promise<void> {
+  const puts = Array.from({ length: count }, (_, i) => ({
+    put: `${prefix}${1000 + i}`,
+    value: `${i}`,
+  }));
+  for (let at = 0; at < count; at += 100) {
+    const body = `{"then":${JSON.stringify(puts.slice(at, at + 100))}}`;
+    const { ok, status } = await fetch(`${url}/txn`, { method: "POST", body });
+    if (!ok) throw new Error(`writing ${prefix} failed: ${status}`);
+  }
+}
+
 /** Writes everything, and takes a lock. */
 export async function fillStore(url: string): Promise<void> {
   await writeKeys(url, writes());

@@ -17,6 +17,7 @@ describeInBrowser("the console's status", (browser) => {
     await fillStore(url);
     await using tab = await openTab(browser(), url);
     const { page, open, see, follow, checkView } = tab;
+    tab.allow(503, 504);
     await open("");
     await see(`http://${m3.endpoint}`);
     await checkView("overview");
@@ -73,7 +74,7 @@ describeInBrowser("the console's status", (browser) => {
     await page.getByLabel("Password").waitFor();
     await tab.checkView("login");
     await tab.logIn("ann", "word");
-    await page.getByRole("link", { name: "config/" }).waitFor();
+    await see("read keys under config/");
     await tab.checkView("overview-user");
     expect(await page.locator(".top nav a").allInnerTexts()).toEqual([
       "Overview",
@@ -81,11 +82,12 @@ describeInBrowser("the console's status", (browser) => {
       "Leases",
       "Archive",
     ]);
+    tab.allow(403);
     for (const [path, text] of [
       ["/load", "requires the root role"],
       ["/access", "requires the root role"],
       ["/archive", "requires the root role"],
-      ["/leases", "do not grant permission"],
+      ["/leases", "There are no leases."],
       ["/keys?key=images/logo", "do not grant permission"],
     ]) {
       await open(path);

@@ -6,7 +6,7 @@ import { join } from "node:path";
 import type { Browser, Page } from "playwright-core";
 import { long } from "../../support/marks.ts";
 import { repositoryDirectory } from "../../support/reference.ts";
-import { openBrowser, PROGRAM, SIZES, settled } from "./browser.ts";
+import { failuresOf, openBrowser, PROGRAM, SIZES, settled } from "./browser.ts";
 
 /** Declares tests that share a browser. */
 export function describeInBrowser(name: string, body: (browser: () => Browser) => void): void {
@@ -60,23 +60,28 @@ export async function openTab(browser: Browser, url: string) {
   const page = await browser.newPage({ viewport: SIZES.middle });
   const errors: string[] = [];
   page.on("pageerror", (error) => errors.push(String(error)));
+  const failures = failuresOf(page);
   const press = (name: string | RegExp) =>
     page.getByRole("button", { name, exact: true }).last().click();
   return {
     page,
     press,
+    /** Names the error statuses that the test provokes. Any other fails it. */
+    allow: failures.allow,
     open: (path: string) => page.goto(`${url}/console${path}`),
     see: (text: string | RegExp) => page.getByText(text).first().waitFor(),
     follow: (name: string) => page.getByRole("link", { name, exact: true }).first().click(),
     checkView: (name: string) => checkView(page, name),
     async logIn(user: string, password: string) {
-      await page.getByLabel("User").fill(user);
+      failures.allow(401);
+      await page.getByLabel("User", { exact: true }).fill(user);
       await page.getByLabel("Password").fill(password);
       await press("Log in");
     },
     async [Symbol.asyncDispose]() {
       await page.close();
       expect(errors).toEqual([]);
+      failures.check();
     },
   };
 }

@@ -3,7 +3,7 @@
 import { afterAll, beforeAll, expect, test } from "bun:test";
 import { readFileSync } from "node:fs";
 import type { Page, Route } from "playwright-core";
-import { writeKeys } from "./made-up-store.ts";
+import { writeKeys, writeNumbered } from "./made-up-store.ts";
 import { type ConsoleMember, startFilled } from "./member.ts";
 import { describeInBrowser, openTab } from "./suite.ts";
 
@@ -29,16 +29,7 @@ describeInBrowser("the console's operations on many keys", (browser) => {
   }
   const countOf = async (prefix: string) => Object.keys(await valuesOf(prefix)).length;
 
-  async function fill(prefix: string, count: number) {
-    const puts = Array.from({ length: count }, (_, i) => ({
-      put: `${prefix}${1000 + i}`,
-      value: `${i}`,
-    }));
-    for (let at = 0; at < count; at += 100) {
-      const body = `{"then":${JSON.stringify(puts.slice(at, at + 100))}}`;
-      expect((await fetch(`${member.url}/txn`, { method: "POST", body })).status).toBe(200);
-    }
-  }
+  const fill = (prefix: string, count: number) => writeNumbered(member.url, prefix, count);
 
   async function preview(query: string, action: string, destination: string) {
     const tab = await openTab(browser(), member.url);
@@ -97,6 +88,7 @@ describeInBrowser("the console's operations on many keys", (browser) => {
     await fill("from/", 200);
     await using tab = await preview("prefix=from/", "Move", "to/");
     const { page, press, see } = tab;
+    tab.allow(500);
     const held = Promise.withResolvers<Route>();
     await interceptWrites(page, (route, number) => {
       if (number === 2) return held.resolve(route);
@@ -136,6 +128,7 @@ describeInBrowser("the console's operations on many keys", (browser) => {
       number === 2 ? held.resolve() : route.continue(),
     );
     await press("Restore 300 keys");
+    await press("Restore");
     await held.promise;
     const asked = page.waitForEvent("dialog").then((dialog) => dialog.accept());
     await page.reload();
@@ -146,6 +139,7 @@ describeInBrowser("the console's operations on many keys", (browser) => {
     await see("300 keys changed since");
     await writeKeys(member.url, [["many/1299", "newer"]]);
     await press("Restore 300 keys");
+    await press("Restore");
     await see("299 of 300 keys restored in 3 transactions.");
     expect(await valuesOf("many/")).toEqual({ ...before, 1299: "newer" });
   });
@@ -181,6 +175,7 @@ describeInBrowser("the console's operations on many keys", (browser) => {
         ? route.fulfill({ status: 503, json: { error: "database space exceeded" } })
         : route.continue(),
     );
+    tab.allow(503);
     await press("Import 2 keys");
     await see("database space exceeded");
     await see("Failed: 0 of 2 keys imported.");

@@ -1,32 +1,70 @@
 /** Shows users, and the keys that they may read and write. */
 
+import { useState } from "hono/jsx/dom";
 import type { AccessOverview } from "../../../api/answers/index.ts";
-import { KeyLink } from "../parts/key-link.tsx";
+import { Filter, List } from "../parts/paged-list.tsx";
+import { accessText, permissionText, Reach } from "../parts/reach.tsx";
 import { Shown } from "../parts/states.tsx";
-import { type Column, Table } from "../parts/table.tsx";
-import { nameOfJson } from "../state/key-name.ts";
+import type { Column } from "../parts/table.tsx";
+import { type KeyName, nameOfInput } from "../state/key-name.ts";
+import { covers, spanOfName } from "../state/key-ranges.ts";
 import { getJson } from "../state/requests.ts";
 import { useData } from "../state/use-data.ts";
 
 type User = AccessOverview["users"][number];
 type Role = AccessOverview["roles"][number];
-type Permission = Role["permissions"][number];
+
+const EVERY_MS = 10_000;
 
 export function Access() {
-  const access = useData("access", (signal) => getJson<AccessOverview>("/access", signal));
+  const read = (signal: AbortSignal) => getJson<AccessOverview>("/access", signal);
+  const access = useData("access", read, EVERY_MS);
+  const [key, setKey] = useState("");
   return (
     <div class="page">
-      <h1>Users and roles</h1>
+      <div class="bar">
+        <h1>Users and roles</h1>
+        <Filter label="Who can reach this key?" onChange={(text) => setKey(nameOfInput(text))} />
+      </div>
       <Shown of={access} name="users and roles">
-        {(state) => <State state={state} />}
+        {(state) => (
+          <State state={key === "" ? state : reaching(state, key)} isNarrowed={key !== ""} />
+        )}
       </Shown>
     </div>
   );
 }
 
-const ROWS_MAX = 1000;
+/** Keeps only the permissions that cover a key, and the roles and users that have one. */
+function reaching(state: AccessOverview, key: KeyName): AccessOverview {
+  const span = spanOfName(key, false);
+  const roles = state.roles
+    .map((role) => ({
+      ...role,
+      permissions: role.permissions.filter((each) => covers(each, span)),
+    }))
+    .filter(({ name, permissions }) => name === "root" || permissions.length > 0);
+  // The role root needs no definition.
+  const names = new Set(["root", ...roles.map(({ name }) => name)]);
+  const users = state.users
+    .map((user) => ({ ...user, roles: user.roles.filter((name) => names.has(name)) }))
+    .filter((user) => user.roles.length > 0);
+  return { ...state, users, roles };
+}
 
-function State({ state: { isEnabled, users, roles } }: { readonly state: AccessOverview }) {
+interface StateProps {
+  readonly state: AccessOverview;
+  readonly isNarrowed: boolean;
+}
+
+function State({ state: { isEnabled, users, roles }, isNarrowed }: StateProps) {
+  const accessOf = (user: User): string => {
+    const own = roles.filter(({ name }) => user.roles.includes(name));
+    const permissions = own.flatMap((role) => role.permissions);
+    const has = (kind: "read" | "write") =>
+      user.roles.includes("root") || permissions.some((each) => each[kind]);
+    return accessText({ read: has("read"), write: has("write") });
+  };
   return (
     <>
       <p>
@@ -40,19 +78,21 @@ function State({ state: { isEnabled, users, roles } }: { readonly state: AccessO
           <code>etcdctl auth enable</code>
         </p>
       )}
-      <Table
+      <List
         title="Users"
+        noun="user"
         rows={users}
-        columns={USER_COLUMNS}
-        rowsMax={ROWS_MAX}
-        empty="There are no users."
+        columns={isNarrowed ? [...USER_COLUMNS, { name: "May", cell: accessOf }] : USER_COLUMNS}
+        textOf={({ name, roles }) => [name, ...roles].join(" ")}
+        empty={isNarrowed ? "No user can reach this key." : "There are no users."}
       />
-      <Table
+      <List
         title="Roles"
+        noun="role"
         rows={roles}
         columns={ROLE_COLUMNS}
-        rowsMax={ROWS_MAX}
-        empty="There are no roles."
+        textOf={({ name, permissions }) => [name, ...permissions.map(permissionText)].join(" ")}
+        empty={isNarrowed ? "No role covers this key." : "There are no roles."}
       />
     </>
   );
@@ -69,7 +109,7 @@ const USER_COLUMNS: readonly Column<User>[] = [
 
 const ROLE_COLUMNS: readonly Column<Role>[] = [
   { name: "Role", cell: ({ name }) => <bdi>{name}</bdi> },
-  { name: "Permissions", isWide: true, cell: (role) => <Permissions role={role} /> },
+  { name: "Permissions", cell: (role) => <Permissions role={role} /> },
 ];
 
 function Permissions({ role: { name, permissions } }: { readonly role: Role }) {
@@ -83,29 +123,5 @@ function Permissions({ role: { name, permissions } }: { readonly role: Role }) {
         </li>
       ))}
     </ul>
-  );
-}
-
-function Reach({
-  permission: { read, write, key, prefix, from, to },
-}: {
-  readonly permission: Permission;
-}) {
-  const may = [read && "read", write && "write"].filter(Boolean).join(" and ");
-  if (prefix === "") return <>{may} all keys</>;
-  if (prefix !== undefined) {
-    return (
-      <>
-        {may} keys under <KeyLink name={nameOfJson(prefix)} isPrefix />
-      </>
-    );
-  }
-  return (
-    <>
-      {may} {from !== undefined && "from "}
-      <KeyLink name={nameOfJson(key ?? from ?? "")} />
-      {to !== undefined && " to "}
-      {to !== undefined && <KeyLink name={nameOfJson(to)} />}
-    </>
   );
 }

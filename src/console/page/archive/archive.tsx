@@ -1,28 +1,31 @@
 /** Shows earlier states, and how to restore them. */
 import type { ArchiveOverview } from "../../../api/answers/index.ts";
+import { Findings } from "../overview/findings.tsx";
 import { Shown } from "../parts/states.tsx";
 import { type Cluster, useCluster } from "../state/cluster.ts";
+import { useMay } from "../state/permissions.ts";
 import { getJson } from "../state/requests.ts";
-import { useIsRestricted } from "../state/status.ts";
 import { useData } from "../state/use-data.ts";
-import { countText } from "../text/format.ts";
+import { countText, spanText } from "../text/format.ts";
 import { Command } from "./command.tsx";
 import { Copy } from "./copy.tsx";
 import { Moments } from "./moments.tsx";
 
-const EVERY_MS = 60_000;
+const EVERY_MS = 15_000;
+/** A healthy archive has uploaded a write within this time. */
+const LAG_SECONDS_MAX = 10;
 
 export function Archive() {
   return (
     <div class="page">
       <h1>Archive</h1>
       <Moments />
-      <section>
+      <section class="content">
         <h2>Restore the cluster</h2>
-        {useIsRestricted() ? (
-          <p class="empty">The archive requires the root role.</p>
-        ) : (
+        {useMay()("administer") ? (
           <WholeCluster />
+        ) : (
+          <p class="empty">The archive requires the root role.</p>
         )}
       </section>
     </div>
@@ -35,7 +38,8 @@ function WholeCluster() {
       {(cluster) => (
         <>
           <LastRestore cluster={cluster} />
-          {cluster.archive === undefined ? <NoArchive /> : <Content />}
+          <Findings findings={findingsOf(cluster)} />
+          {cluster.archive === undefined ? <NoArchive /> : <Content cluster={cluster} />}
         </>
       )}
     </Shown>
@@ -53,12 +57,28 @@ function LastRestore({ cluster: { lastRestore } }: { readonly cluster: Cluster }
   );
 }
 
-function Content() {
+function findingsOf({ findings }: Cluster): Cluster["findings"] {
+  return findings.filter(({ check }) => check === "archive");
+}
+
+/** The lag comes from the cluster, so it is shown even if the archive's store refuses or hangs. */
+function Content({ cluster }: { readonly cluster: Cluster }) {
+  const { lagSeconds } = cluster.archive!;
+  const isBehind = lagSeconds > LAG_SECONDS_MAX;
+  const isWell = !isBehind && findingsOf(cluster).every(({ severity }) => severity !== "fault");
   const read = (signal: AbortSignal) => getJson<ArchiveOverview>("/archive", signal);
   return (
-    <Shown of={useData("archive", read, EVERY_MS)} name="the archive">
-      {(archive) => <Copy archive={archive} />}
-    </Shown>
+    <>
+      <p class={isBehind ? "caution" : "note"} role="status">
+        {isBehind && <strong>The archive is behind. </strong>}
+        {lagSeconds < 1
+          ? "No write is waiting to be archived."
+          : `Writes from the last ${spanText(lagSeconds)} are waiting to be archived.`}
+      </p>
+      <Shown of={useData("archive", read, EVERY_MS, isWell)} name="the archive">
+        {(archive) => <Copy archive={archive} isWell={isWell} />}
+      </Shown>
+    </>
   );
 }
 

@@ -3,24 +3,36 @@ import { useState } from "hono/jsx/dom";
 import type { ArchiveOverview } from "../../../api/answers/index.ts";
 import { byteSizeText } from "../../../base/byte-size.ts";
 import { Moment } from "../parts/moment.tsx";
-import { countText, exactTime, spanText } from "../text/format.ts";
+import { commandTime, countText, exactTime, spanText } from "../text/format.ts";
 import { Command } from "./command.tsx";
 
 type Timeline = ArchiveOverview["timelines"][number];
 type Proof = NonNullable<Timeline["lastProof"]>;
 type Mark = NonNullable<Timeline["oldest"]>;
 
-export function Copy({ archive: { address, timelines } }: { readonly archive: ArchiveOverview }) {
+interface CopyProps {
+  readonly archive: ArchiveOverview;
+  /** False if the archive lags or has a fault. */
+  readonly isWell: boolean;
+}
+
+export function Copy({ archive: { address, timelines }, isWell }: CopyProps) {
   const timeline = timelines.at(-1);
   if (timeline === undefined || timeline.oldest === null || timeline.newest === null) {
-    return <p>The first backup is in progress.</p>;
+    return (
+      <p class="caution">
+        <strong>Nothing can be restored:</strong> <code>{address}</code> has no complete backup of
+        this cluster. Either the first one has not finished, or the archive was deleted.
+      </p>
+    );
   }
   const { oldest, newest, bytes } = timeline;
   return (
     <>
       <p>
-        <code>{address}</code> can restore any point in time since <Moment time={oldest.time} />. It
-        uses {byteSizeText(bytes)}.
+        <code>{address}</code> {isWell ? "can restore any point in time" : "only lists backups"}{" "}
+        from {exactTime(new Date(oldest.time))} to {exactTime(new Date(newest.time))} (revision{" "}
+        {countText(newest.revision)}), and nothing before that. It uses {byteSizeText(bytes)}.
       </p>
       <LastProof timeline={timeline} />
       <Chooser address={address} timeline={timeline.name} oldest={oldest} newest={newest} />
@@ -64,7 +76,7 @@ function Chooser({ address, timeline, oldest, newest }: ChooserProps) {
   const [chosen, setChosen] = useState<number | null>(null);
   const second = Math.min(chosen ?? last, last);
   const time = new Date(second * 1000);
-  const at = `${time.toISOString().slice(0, -5)}Z`;
+  const at = commandTime(time);
   const moment = chosen === null ? "" : ` --at ${at}`;
   const command = `cairn util restore --from ${address} --timeline ${timeline} --data-dir restored${moment}`;
   return (
@@ -88,7 +100,7 @@ function Chooser({ address, timeline, oldest, newest }: ChooserProps) {
         <small>{exactTime(new Date(last * 1000))}</small>
       </p>
       <Command
-        purpose="This command shows what would change, and then asks before it restores the running cluster:"
+        purpose="This command rolls back every key of the running cluster, after a preview and a confirmation:"
         text={`cairn ctl restore --at ${chosen === null ? newest.revision : at}`}
       />
       <Command

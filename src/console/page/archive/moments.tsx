@@ -1,27 +1,45 @@
 /** Links a time to the changes since then. */
-import { useRef } from "hono/jsx/dom";
+import { useRef, useState } from "hono/jsx/dom";
+import { LastDeletion } from "../keys/past.tsx";
 import { useAction } from "../parts/action.ts";
 import { prefixAddress } from "../parts/key-link.tsx";
 import { ProblemNote } from "../parts/states.tsx";
 import { goTo } from "../state/address.ts";
-import { nameOfText } from "../state/key-name.ts";
+import { inputOfName, type KeyName, nameOfInput } from "../state/key-name.ts";
 import { revisionAt } from "../state/past.ts";
+import { ownPrefixes, useMay } from "../state/permissions.ts";
+import { Problem } from "../state/requests.ts";
+import { useConnection } from "../state/status.ts";
+import { commandTime } from "../text/format.ts";
+import { Compacted } from "./compacted.tsx";
 
 const SPANS = [
-  ["10m", "10 minutes ago"],
-  ["1h", "an hour ago"],
-  ["1d", "a day ago"],
-  ["7d", "a week ago"],
+  [600, "10 minutes ago"],
+  [3600, "an hour ago"],
+  [86_400, "a day ago"],
+  [604_800, "a week ago"],
 ] as const;
 
 export function Moments() {
   const form = useRef<HTMLFormElement>(null);
+  const { status } = useConnection();
+  const [text, setText] = useState(inputOfName(ownPrefixes(status)[0] ?? ""));
+  const [missing, setMissing] = useState<{ prefix: KeyName; at: string } | null>(null);
+  const prefix = nameOfInput(text);
+  const mayRead = useMay()("read", prefix, true);
   const { isBusy, problem, run } = useAction(async () => {
+    setMissing(null);
     const given = new FormData(form.current!);
-    const prefix = nameOfText(String(given.get("prefix")));
-    const time = String(given.get("time"));
-    const at = time === "" ? String(given.get("span")) : new Date(time).toISOString();
-    goTo(prefixAddress(prefix, { revision: String(await revisionAt(prefix, at)) }));
+    const [time, seconds] = [String(given.get("time")), Number(given.get("span"))];
+    const date = new Date(time || Date.now() - seconds * 1000);
+    try {
+      // The member resolves a duration, because the browser's clock may be wrong.
+      const revision = await revisionAt(prefix, time ? commandTime(date) : `${seconds}s`);
+      goTo(prefixAddress(prefix, { revision: String(revision) }));
+    } catch (error) {
+      if (!(error instanceof Problem && error.isCompacted)) throw error;
+      setMissing({ prefix, at: commandTime(date) });
+    }
   });
   const submit = (event: Event) => {
     event.preventDefault();
@@ -33,29 +51,39 @@ export function Moments() {
       <p>
         See what has changed under a prefix since an earlier time, and restore the previous values.
       </p>
+      <LastDeletion below="" />
       <form ref={form} class="moments" onSubmit={submit}>
         <label>
           Prefix
-          <input name="prefix" placeholder="all keys" spellCheck="false" autocomplete="off" />
+          <input
+            name="prefix"
+            value={text}
+            onInput={(event: Event) => setText((event.target as HTMLInputElement).value)}
+            placeholder="all keys"
+            spellCheck="false"
+            autocomplete="off"
+          />
         </label>
         <label>
           When
           <select name="span">
-            {SPANS.map(([span, text]) => (
+            {SPANS.map(([span, label]) => (
               <option key={span} value={span}>
-                {text}
+                {label}
               </option>
             ))}
           </select>
         </label>
         <label>
-          or exactly at
+          or at this local time
           <input name="time" type="datetime-local" step="1" />
         </label>
-        <button type="submit" class="main" disabled={isBusy}>
+        <button type="submit" class="main" disabled={isBusy || !mayRead}>
           Show changes
         </button>
       </form>
+      {!mayRead && <p class="note">Enter a prefix whose keys you may all read.</p>}
+      {missing !== null && <Compacted {...missing} />}
       {problem !== "" && <ProblemNote text={problem} />}
     </section>
   );

@@ -83,3 +83,26 @@ function LeaseNote({
     </p>
   );
 }
+
+interface ObjectionProps {
+  readonly reason: string;
+  readonly detail: string;
+  readonly isBusy: boolean;
+  readonly onSave: () => void;
+}
+
+/** Explains why a save was held back, and lets the user insist. */
+export function Objection({ reason, detail, isBusy, onSave }: ObjectionProps) {
+  return (
+    <section class="conflict" aria-label="Not saved">
+      <p role="alert">
+        <strong>Not saved: {reason}.</strong> {detail}
+      </p>
+      <div class="actions">
+        <button type="button" class="danger" disabled={isBusy} onClick={onSave}>
+          Save anyway
+        </button>
+      </div>
+    </section>
+  );
+}

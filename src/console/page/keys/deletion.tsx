@@ -1,103 +1,88 @@
-/**
- * Shows which keys a deletion removes before it is done. Deleted keys can be restored while the
- * history lasts.
- */
-import { useEffect, useState } from "hono/jsx/dom";
+/** Shows what a deletion removes. Deleted keys can be restored while the history lasts. */
 import { byteSizeText } from "../../../base/byte-size.ts";
-import { useAction } from "../parts/action.ts";
-import { Dialog } from "../parts/dialog.tsx";
 import { keyAddress, NameText, prefixAddress } from "../parts/key-link.tsx";
-import { ProblemNote, Shown } from "../parts/states.tsx";
+import { WriteDialog } from "../parts/write-dialog.tsx";
 import { goTo } from "../state/address.ts";
 import type { KeyName } from "../state/key-name.ts";
-import { deleteKey, deletePrefix, type Seen } from "../state/writes.ts";
-import { countOf } from "../text/format.ts";
-import { useTree } from "./use-tree.ts";
+import { readTree } from "../state/keys.ts";
+import { useSeparators } from "../state/separators.ts";
+import { deleteKey, deletePrefix } from "../state/writes.ts";
+import { countOf, countText, expiryText } from "../text/format.ts";
+import { FoldedText } from "./folded-text.tsx";
+import { Hidden } from "./secret.tsx";
+import { isSecret, readValue } from "./value-of.ts";
+
+const SHOWN_MAX = 10;
+const WAY_BACK = "You can restore deleted keys from the history until it is compacted.";
 
 interface DeletionProps {
   readonly name: KeyName;
-  /** State of the key; null for all keys that begin with the name. */
-  readonly seen: Seen | null;
   readonly onClose: () => void;
 }
 
-export function Deletion({ name, seen, onClose }: DeletionProps) {
-  const [shownRevision, setShownRevision] = useState<number | undefined>(undefined);
-  const isShown = seen !== null || shownRevision !== undefined;
-  const { isBusy, problem, run } = useAction(async () => {
-    const last = await (seen === null ? deletePrefix(name, shownRevision!) : deleteKey(name, seen));
-    const revision = String(last);
-    onClose();
-    goTo(seen === null ? prefixAddress(name, { revision }) : keyAddress(name, { revision }));
-  });
+export function KeyDeletion({ name, onClose }: DeletionProps) {
   return (
-    <Dialog
-      title={seen === null ? "Delete all keys under a prefix" : "Delete a key"}
+    <WriteDialog
+      title="Delete a key"
+      action="Delete"
+      read={() => readValue(name, {})}
+      write={async (seen) => goTo(keyAddress(name, { revision: `${await deleteKey(name, seen)}` }))}
       onClose={onClose}
     >
-      {seen === null ? (
-        <Contents prefix={name} onShown={setShownRevision} />
-      ) : (
-        <p>
-          <NameText name={name} /> and its value
-        </p>
+      {(value) => (
+        <>
+          <p>
+            <NameText name={name} /> has this value at revision {countText(value.revision)}, and{" "}
+            {expiryText(value)}.
+          </p>
+          <Hidden isSecret={isSecret(name, value)}>
+            <div class="value-box">
+              <FoldedText text={value.text} form={value.type} />
+            </div>
+          </Hidden>
+          <p class="note">{WAY_BACK}</p>
+        </>
       )}
-      <p class="note">You can restore deleted keys from the history until it is compacted.</p>
-      {problem !== "" && <ProblemNote text={problem} />}
-      <div class="actions">
-        <button type="button" onClick={onClose}>
-          Cancel
-        </button>
-        <button type="button" class="danger" disabled={isBusy || !isShown} onClick={run}>
-          Delete
-        </button>
-      </div>
-    </Dialog>
+    </WriteDialog>
   );
 }
 
-const SHOWN_MAX = 10;
-
-interface ContentsProps {
-  readonly prefix: KeyName;
-  /** Called with the revision at which the user sees all keys that would be deleted, if there is one. */
-  readonly onShown: (revision: number | undefined) => void;
-}
-
-function Contents({ prefix, onShown }: ContentsProps) {
-  const tree = useTree(prefix);
-  const isReadable = tree.data?.isReadable;
-  const revision = tree.data?.revision;
-  useEffect(() => {
-    onShown(revision);
-  }, [revision]);
-  if (isReadable === false) {
-    return (
-      <p class="problem">
-        You can read only some of these keys, so this page cannot show what would be deleted.
-      </p>
-    );
-  }
+export function PrefixDeletion({ name: prefix, onClose }: DeletionProps) {
+  const separators = useSeparators();
+  const read = async () => {
+    const { revision, ...page } = await readTree(prefix, separators, undefined);
+    if (revision !== undefined) return { ...page, revision };
+    throw new Error("You can read only some of these keys, so this page cannot show them all.");
+  };
   return (
-    <Shown of={tree} name="the keys">
-      {({ count, entries, isAll }) => (
+    <WriteDialog
+      title="Delete all keys under a prefix"
+      action="Delete"
+      read={read}
+      write={async ({ revision }) =>
+        goTo(prefixAddress(prefix, { revision: `${await deletePrefix(prefix, revision)}` }))
+      }
+      onClose={onClose}
+    >
+      {({ total, entries, next, bytes, revision }) => (
         <>
           <p>
-            <strong>{countOf(count, "key")}</strong>
-            {isAll && `, ${byteSizeText(entries.reduce((sum, { bytes = 0 }) => sum + bytes, 0))}`}
-            {", under "}
-            <NameText name={prefix} />
+            <strong>{countOf(total, "key")}</strong>
+            {next === undefined && `, ${byteSizeText(bytes)}`}, under <NameText name={prefix} /> at
+            revision {countText(revision)}
           </p>
-          <ul class="taken">
-            {entries.slice(0, SHOWN_MAX).map(({ name, isPrefix, count: keys }) => (
+          <ul>
+            {entries.slice(0, SHOWN_MAX).map(({ name, isPrefix, count }) => (
               <li key={name}>
-                <NameText name={name.slice(prefix.length)} /> {isPrefix && countOf(keys!, "key")}
+                <NameText name={name.slice(prefix.length) || name} />{" "}
+                {isPrefix && countOf(count!, "key")}
               </li>
             ))}
             {entries.length > SHOWN_MAX && <li>and more</li>}
           </ul>
+          <p class="note">{WAY_BACK}</p>
         </>
       )}
-    </Shown>
+    </WriteDialog>
   );
 }

@@ -2,7 +2,6 @@ import { useState } from "hono/jsx/dom";
 import { CopyButton } from "../parts/copy-button.tsx";
 import { Dialog } from "../parts/dialog.tsx";
 import { discardDraft, useDrafts } from "../state/drafts.ts";
-import { mayWrite } from "../state/writes.ts";
 import { countOf } from "../text/format.ts";
 import { visibleName } from "../text/visible.ts";
 
@@ -27,11 +26,9 @@ export function DraftList() {
                   <bdi class="key">{visibleName(name)}</bdi>
                 </a>{" "}
                 <CopyButton text={text} label="Copy the draft" />
-                {!mayWrite() && (
-                  <button type="button" class="quiet" onClick={() => discardDraft(id)}>
-                    Discard
-                  </button>
-                )}
+                <button type="button" class="quiet" onClick={() => discardDraft(id)}>
+                  Discard
+                </button>
               </li>
             ))}
           </ul>

@@ -3,19 +3,18 @@ import { useLayoutEffect, useRef, useState } from "hono/jsx/dom";
 import { useAction } from "../parts/action.ts";
 import { Confirmation } from "../parts/dialog.tsx";
 import { useElementEffect } from "../parts/element-effect.ts";
-import { keyAddress } from "../parts/key-link.tsx";
+import { keyAddress, NameText } from "../parts/key-link.tsx";
 import { ProblemNote } from "../parts/states.tsx";
 import { goTo } from "../state/address.ts";
 import { type Base, type Draft, discardDraft, findDraft, keepDraft } from "../state/drafts.ts";
-import { type KeyName, nameOfInput } from "../state/key-name.ts";
+import { type KeyName, nameOfInput, textOfName } from "../state/key-name.ts";
 import { type Entry, readEntry } from "../state/keys.ts";
-import { Problem } from "../state/requests.ts";
+import { useMay } from "../state/permissions.ts";
+import { denial, Problem } from "../state/requests.ts";
 import { type Seen, writeKey } from "../state/writes.ts";
 import { formatJson, jsonError, looksLikeJson, minifyJson } from "../text/json.ts";
 import { withLineEndsOf } from "../text/line-ends.ts";
-import { Conflict } from "./conflict.tsx";
-
-const PRECONDITION_FAILED = 412;
+import { Conflict, Objection } from "./conflict.tsx";
 
 /** Returns null unless the entry has a value that a text field preserves. */
 export function baseOf(entry: Entry | null): Base | null {
@@ -44,21 +43,21 @@ function isModified({ id, name, initialName, text, base }: Draft): boolean {
 /** Reason why the latest save did not write anything. */
 type Obstacle =
   | { readonly kind: "conflict"; readonly theirs: Entry | null }
-  | { readonly kind: "json"; readonly error: string; readonly seen: Seen | null };
+  | { readonly kind: "unreadable" }
+  | { readonly kind: "json"; readonly error: string; readonly seen: Expected };
+
+type Expected = Seen | null | "unreadable";
 
 /** Writes a draft if the key is still in the state `seen`. Otherwise, returns the conflict. */
-async function save(key: KeyName, draft: Draft, seen: Seen | null): Promise<Obstacle | null> {
+async function save(key: KeyName, draft: Draft, seen: Expected): Promise<Obstacle | null> {
   const value = withLineEndsOf(draft.base?.value ?? "", draft.text)!;
   try {
     await writeKey(key, value, seen, { ttl: draft.ttl.trim() });
     return null;
   } catch (error) {
-    if (!(error instanceof Problem) || error.status !== PRECONDITION_FAILED) throw error;
+    if (!(error instanceof Problem) || !error.isConflict) throw error;
   }
-  const theirs = await readEntry(key);
-  // An earlier attempt may have succeeded without a response.
-  const isSaved = theirs?.value === value && (draft.ttl === "" || theirs.lease !== undefined);
-  return isSaved ? null : { kind: "conflict", theirs };
+  return { kind: "conflict", theirs: await readEntry(key) };
 }
 
 interface EditorFormProps {
@@ -78,6 +77,8 @@ export function EditorForm({ name, initial, back }: EditorFormProps) {
   const [replaced, setReplaced] = useState<Draft | null>(null);
   const [isDiscarding, setIsDiscarding] = useState(false);
   const { id, base } = draft;
+  const may = useMay();
+  const key = name ?? nameOfInput(draft.name);
 
   const field = (own: string) => form.current!.elements.namedItem(own) as HTMLInputElement | null;
   const update = (next: Draft) => {
@@ -105,9 +106,10 @@ export function EditorForm({ name, initial, back }: EditorFormProps) {
     update({ ...draft, [own]: value });
   };
 
-  const { isBusy, problem, run } = useAction(async (seen: Seen | null, isJsonChecked: boolean) => {
-    const key = name ?? nameOfInput(draft.name);
+  const { isBusy, problem, run } = useAction(async (seen: Expected, isJsonChecked: boolean) => {
     if (key === "") throw new Error("Enter a name for the key.");
+    if (!may("write", key)) throw denial();
+    if (!may("read", key) && seen !== "unreadable") return setObstacle({ kind: "unreadable" });
     const wasJson = base !== null && looksLikeJson(base.value) && jsonError(base.value) === null;
     const error = wasJson && isJsonChecked ? jsonError(draft.text) : null;
     if (error !== null) return setObstacle({ kind: "json", error, seen });
@@ -116,7 +118,7 @@ export function EditorForm({ name, initial, back }: EditorFormProps) {
     if (conflict !== null) return setObstacle(conflict);
     // The user may have moved on while the request was pending.
     if (findDraft(id)?.text === draft.text) discardDraft(id);
-    if (location.href === href) goTo(keyAddress(key), true);
+    if (location.href === href) goTo(may("read", key) ? keyAddress(key) : back, true);
   });
   const submit = (event: Event) => {
     event.preventDefault();
@@ -150,6 +152,12 @@ export function EditorForm({ name, initial, back }: EditorFormProps) {
   return (
     <form ref={form} class="editor" onSubmit={submit} onInput={onInput} onKeyDown={onKeyDown}>
       {name === null && <NewKeyFields isBusy={isBusy} />}
+      {name === null && textOfName(key) !== draft.name && (
+        <p class="caution">
+          The key will be named <NameText name={key} />, because <code>\x</code> and two digits
+          stand for a byte. For a backslash, write <code>\x5c</code>.
+        </p>
+      )}
       <label>
         Value
         <textarea
@@ -171,22 +179,20 @@ export function EditorForm({ name, initial, back }: EditorFormProps) {
       )}
       {formatError !== null && <ProblemNote text={`This is not valid JSON: ${formatError}`} />}
       {obstacle?.kind === "json" && (
-        <section class="conflict" aria-label="Invalid JSON">
-          <p role="alert">
-            <strong>Not saved: the previous value was JSON, and this text is not.</strong>{" "}
-            {obstacle.error}
-          </p>
-          <div class="actions">
-            <button
-              type="button"
-              class="danger"
-              disabled={isBusy}
-              onClick={() => run(obstacle.seen, false)}
-            >
-              Save anyway
-            </button>
-          </div>
-        </section>
+        <Objection
+          reason="the previous value was JSON, and this text is not"
+          detail={obstacle.error}
+          isBusy={isBusy}
+          onSave={() => run(obstacle.seen, false)}
+        />
+      )}
+      {obstacle?.kind === "unreadable" && (
+        <Objection
+          reason="you may not read this key, so the page cannot tell whether it exists"
+          detail="Saving replaces any value and expiry that it has."
+          isBusy={isBusy}
+          onSave={() => run("unreadable", false)}
+        />
       )}
       {obstacle?.kind === "conflict" && (
         <Conflict

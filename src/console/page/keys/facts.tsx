@@ -2,7 +2,7 @@ import type { DecodedValue } from "../../../api/answers/index.ts";
 import { keyAddress } from "../parts/key-link.tsx";
 import { addressOf } from "../state/address.ts";
 import type { KeyName } from "../state/key-name.ts";
-import { countText, exactTime } from "../text/format.ts";
+import { countText, exactTime, expiryText } from "../text/format.ts";
 import { KeySize } from "./key-size.tsx";
 
 interface FactsProps {
@@ -21,7 +21,11 @@ export function Facts({ name, value, isPast }: FactsProps) {
       <span>version {countText(version)}</span>
       <span>created at revision {countText(created)}</span>
       <KeySize name={name} valueBytes={bytes} />
-      {expiresAt !== undefined && !isPast && <span>expires {exactTime(new Date(expiresAt))}</span>}
+      {expiresAt !== undefined && (
+        <span>
+          {isPast ? `had the deadline ${exactTime(new Date(expiresAt))}` : expiryText(value)}
+        </span>
+      )}
       {lease !== undefined && (
         <span>
           attached to lease <a href={addressOf("leases", { lease })}>{lease}</a>

@@ -1,17 +1,17 @@
 /** Shows the revisions of a key, the newest first. */
-import { useState } from "hono/jsx/dom";
 import type { History } from "../../../api/answers/index.ts";
 import { keyAddress } from "../parts/key-link.tsx";
 import { Moment } from "../parts/moment.tsx";
-import { Shown } from "../parts/states.tsx";
+import { PagedList } from "../parts/paged-list.tsx";
 import type { KeyName } from "../state/key-name.ts";
 import type { Revision } from "../state/keys.ts";
 import { getJson } from "../state/requests.ts";
-import { useData } from "../state/use-data.ts";
+import { usePages } from "../state/use-pages.ts";
 import { countText } from "../text/format.ts";
 import { KeySize } from "./key-size.tsx";
 
 const PAGE_ENTRIES = 20;
+const EVERY_MS = 10_000;
 
 interface TimeLineProps {
   readonly name: KeyName;
@@ -22,30 +22,31 @@ interface TimeLineProps {
 }
 
 export function TimeLine({ name, shown, since }: TimeLineProps) {
-  const path = `/kv/${name}?history&decode&limit=${PAGE_ENTRIES}`;
-  // A new revision of the key loads the history again.
-  const history = useData(`${path} ${shown}`, (signal) => getJson<History>(path, signal));
+  // The additional entry is the one that the last change has replaced.
+  const path = `/kv/${name}?history&decode&limit=${PAGE_ENTRIES + 1}`;
+  const read = async (revision: string | undefined, signal: AbortSignal) => {
+    const page = await getJson<History>(revision ? `${path}&revision=${revision}` : path, signal);
+    const { length, [PAGE_ENTRIES]: following } = page.entries;
+    const size = Math.min(length, PAGE_ENTRIES);
+    return { ...page, size, next: following && `${page.entries[size - 1]!.revision - 1}` };
+  };
   return (
     <section>
       <h2>History</h2>
-      <Shown of={history} name="the history">
-        {(page) => <Revisions name={name} shown={shown} since={since} first={page} />}
-      </Shown>
+      <PagedList of={usePages(path, read, EVERY_MS, shown)} noun="revision">
+        {(page) => <Revisions name={name} shown={shown} since={since} page={page} />}
+      </PagedList>
     </section>
   );
 }
 
-function Revisions({ name, shown, since, first }: TimeLineProps & { readonly first: History }) {
-  const [more, setMore] = useState<readonly History[]>([]);
-  const pages = [first, ...more];
-  const { next } = pages.at(-1)!;
-  const entries = pages.flatMap((page) => page.entries);
+function Revisions({ name, shown, since, page }: TimeLineProps & { readonly page: History }) {
+  const { entries, next, compacted } = page;
   if (entries.length === 0) return <p class="empty">No earlier revisions are available.</p>;
-  const showMore = async () => setMore([...more, await getJson<History>(next!)]);
   return (
     <>
       <ol class="time-line">
-        {entries.map((entry, index) => (
+        {entries.slice(0, PAGE_ENTRIES).map((entry, index) => (
           <li
             key={entry.revision}
             class={entry.revision === since ? "since" : ""}
@@ -60,13 +61,8 @@ function Revisions({ name, shown, since, first }: TimeLineProps & { readonly fir
           </li>
         ))}
       </ol>
-      {next !== undefined && (
-        <button type="button" class="quiet" onClick={showMore}>
-          Older revisions
-        </button>
-      )}
-      {next === undefined && first.compacted > 0 && (
-        <p class="note">Revisions before {countText(first.compacted)} were compacted.</p>
+      {next === undefined && compacted > 0 && (
+        <p class="note">Revisions before {countText(compacted)} were compacted.</p>
       )}
     </>
   );

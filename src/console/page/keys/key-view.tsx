@@ -2,14 +2,15 @@
 
 import type { DecodedValue } from "../../../api/answers/index.ts";
 import { keyAddress } from "../parts/key-link.tsx";
-import { ProblemNote, ReadFailure, ReadOnlyNote, Waiting } from "../parts/states.tsx";
+import { FreshnessNote, ReadOnlyNote, Shown, Waiting } from "../parts/states.tsx";
 import { Tabs } from "../parts/tabs.tsx";
 import type { Fields } from "../state/address.ts";
 import { findDraft } from "../state/drafts.ts";
 import type { KeyName } from "../state/key-name.ts";
 import type { ValueForm } from "../state/keys.ts";
-import { type Loaded, useData } from "../state/use-data.ts";
-import { mayWrite, useWrites } from "../state/writes.ts";
+import { useMay } from "../state/permissions.ts";
+import { useData } from "../state/use-data.ts";
+import { useWrites } from "../state/writes.ts";
 import { countOf, countText } from "../text/format.ts";
 import { Breadcrumb } from "./breadcrumb.tsx";
 import { Changes } from "./changes.tsx";
@@ -20,7 +21,7 @@ import { KeyActions } from "./key-actions.tsx";
 import { Managers } from "./managers.tsx";
 import { Hidden } from "./secret.tsx";
 import { Value } from "./value.tsx";
-import { isSecret, readValue, valuePath } from "./value-of.ts";
+import { isSecret, readComparison, readValue } from "./value-of.ts";
 
 const EVERY_MS = 3000;
 const NO_KEY = 404;
@@ -31,7 +32,8 @@ interface KeyViewProps {
 }
 
 export function KeyView({ name, fields }: KeyViewProps) {
-  if (fields.edit === undefined || !mayWrite()) return <KeyDetails name={name} fields={fields} />;
+  const mayChange = useMay()("change", name);
+  if (fields.edit === undefined || !mayChange) return <KeyDetails name={name} fields={fields} />;
   return (
     <article>
       <Breadcrumb name={name} />
@@ -42,62 +44,55 @@ export function KeyView({ name, fields }: KeyViewProps) {
 
 function KeyDetails({ name, fields }: KeyViewProps) {
   const { revision, since, as: form, whole, edit } = fields;
-  const path = valuePath(name, { revision, form, isWhole: whole !== undefined });
-  const value = useData(
-    `${path} ${useWrites()}`,
-    (signal) => readValue(path, signal),
-    revision ? 0 : EVERY_MS,
-  );
+  const may = useMay();
+  const asked = { revision, form, isWhole: whole !== undefined };
+  const read = (signal: AbortSignal) => readValue(name, asked, signal);
+  const value = useData(JSON.stringify(asked), read, revision ? 0 : EVERY_MS, useWrites());
   const { data, problem, isWaiting } = value;
   const editor = keyAddress(name, { edit: "" });
   return (
     <article class={isWaiting ? "stale" : ""}>
       <Breadcrumb name={name} />
       {edit !== undefined && <ReadOnlyNote />}
-      {findDraft(editor) !== undefined && mayWrite() && (
+      {findDraft(editor) !== undefined && may("change", name) && (
         <p class="caution">
           You have an unsaved draft of this key. <a href={editor}>Continue editing</a>
         </p>
       )}
-      {problem !== undefined && <Missing of={value} isPast={revision !== undefined} />}
+      {problem?.status === NO_KEY ? (
+        <p class="empty">
+          This key {revision ? "did not exist at this revision" : "does not exist"}.
+        </p>
+      ) : (
+        <FreshnessNote of={value} />
+      )}
       {data === undefined && problem === undefined && <Waiting for="the value" />}
       {data !== undefined && (
         <>
           <Facts value={data} isPast={revision !== undefined} name={name} />
           <div class="bar">
             <Forms name={name} fields={fields} value={data} />
-            <KeyActions name={name} value={data} isPast={revision !== undefined} />
+            <KeyActions name={name} value={data} fields={fields} />
           </div>
           <Hidden key={name} isSecret={isSecret(name, data)}>
             {since === undefined ? (
               <Value name={name} fields={fields} value={data} />
             ) : (
-              <ChangesSince name={name} since={since} form={form} value={data} />
+              <ChangesSince name={name} fields={fields} version={data.revision} />
             )}
           </Hidden>
           {since === undefined && <Managers managers={data.managers} />}
         </>
       )}
-      <TimeLine
-        name={name}
-        shown={data?.revision ?? null}
-        since={since === undefined ? null : Number(since)}
-      />
+      {!problem?.isDenied && (
+        <TimeLine
+          name={name}
+          shown={data?.revision ?? null}
+          since={since === undefined ? null : Number(since)}
+        />
+      )}
     </article>
   );
-}
-
-function Missing({
-  of: { problem, data },
-  isPast,
-}: {
-  readonly of: Loaded<DecodedValue>;
-  readonly isPast: boolean;
-}) {
-  if (problem!.status !== NO_KEY)
-    return <ReadFailure problem={problem!} hasData={data !== undefined} />;
-  const when = isPast ? "did not exist at this revision" : "does not exist";
-  return <p class="empty">This key {when}.</p>;
 }
 
 const FORM_NAMES: Readonly<Record<ValueForm, string>> = {
@@ -126,33 +121,38 @@ function Forms({ name, fields: { revision, since }, value: { type, types } }: Fo
   );
 }
 
-interface ChangesSinceProps {
-  readonly name: KeyName;
-  readonly since: string;
-  readonly form: string | undefined;
-  readonly value: DecodedValue;
+function ChangesSince({ name, fields, version }: KeyViewProps & { readonly version: number }) {
+  const { since, revision, as: form } = fields;
+  const read = (signal: AbortSignal) => readComparison(name, [since!, revision], form, signal);
+  return (
+    <Shown of={useData(`${since} ${revision} ${form}`, read, 0, version)} name="the other revision">
+      {([before, after]) => <Comparison name={name} before={before} after={after} />}
+    </Shown>
+  );
 }
 
-function ChangesSince({ name, since, form, value }: ChangesSinceProps) {
-  const path = valuePath(name, { revision: since, form });
-  const { data, problem } = useData(path, (signal) => readValue(path, signal));
-  if (problem !== undefined) return <ProblemNote text={problem.message} />;
-  if (data === undefined) return <Waiting for="the other revision" />;
+interface ComparisonProps {
+  readonly name: KeyName;
+  readonly before: DecodedValue;
+  readonly after: DecodedValue;
+}
+
+function Comparison({ name, before, after }: ComparisonProps) {
   return (
     <>
       <p class="note">
-        From revision {countText(data.revision)} to {countText(value.revision)}.{" "}
-        <a href={keyAddress(name, { revision: String(value.revision) })}>Show the value</a>
+        From revision {countText(before.revision)} to {countText(after.revision)}.{" "}
+        <a href={keyAddress(name, { revision: String(after.revision) })}>Show the value</a>
       </p>
-      {(data.isPart || value.isPart) && (
+      {(before.isPart || after.isPart) && (
         <p class="note">Only the beginning is compared, because the value is long.</p>
       )}
-      {data.bytes !== value.bytes && (
+      {before.bytes !== after.bytes && (
         <p class="note">
-          The value changed from {countOf(data.bytes, "byte")} to {countOf(value.bytes, "byte")}.
+          The value changed from {countOf(before.bytes, "byte")} to {countOf(after.bytes, "byte")}.
         </p>
       )}
-      <Changes before={withoutRevision(data)} after={withoutRevision(value)} />
+      <Changes before={withoutRevision(before)} after={withoutRevision(after)} />
     </>
   );
 }

@@ -1,89 +1,94 @@
 /** Shows changes below a prefix as they come, the newest first. */
-import { useLayoutEffect, useState } from "hono/jsx/dom";
-import type { JsonBytes } from "../../../api/answers/index.ts";
 import { Icon } from "../parts/icon.tsx";
 import { keyAddress, NameText } from "../parts/key-link.tsx";
 import { Moment } from "../parts/moment.tsx";
-import { ProblemNote } from "../parts/states.tsx";
-import { bytesOfJson, exactText, type KeyName } from "../state/key-name.ts";
+import { List } from "../parts/paged-list.tsx";
+import type { Column } from "../parts/table.tsx";
+import { type KeyName, textOfName } from "../state/key-name.ts";
 import { useConnection } from "../state/status.ts";
-import { type Change, changesBelow } from "../state/watch.ts";
-import { visibleName } from "../text/visible.ts";
-import { isSecretName } from "./value-of.ts";
+import type { Freshness } from "../state/use-data.ts";
+import { countOf, countText } from "../text/format.ts";
+import { FEED_ROWS_MAX, type FeedRow, useFeed } from "./use-feed.ts";
 
-const ROWS_MAX = 200;
-const AWAY = "The watch is interrupted. It resumes automatically from the last change it received.";
-const BEGIN_CHARACTERS = 120;
-const GAP = "Some changes are missing here: they were compacted while the member was unreachable.";
-
-interface Seen extends Change {
-  readonly time: number;
-}
+const GAP = "Changes are missing here, because the history was compacted or restored meanwhile.";
+const CUT_OFF: Freshness = { state: "interrupted", reason: "It resumes when the outage is over." };
 
 export function Live({ prefix }: { readonly prefix: KeyName }) {
-  const [seen, setSeen] = useState<readonly Seen[]>([]);
-  const [problem, setProblem] = useState("");
+  const { rows, dropped, freshness: own, retry } = useFeed(prefix);
   const { status, state } = useConnection();
-  useLayoutEffect(() => {
-    const end = new AbortController();
-    watch(end.signal).catch((error: Error) => {
-      if (!end.signal.aborted) setProblem(error.message);
-    });
-    return () => end.abort();
-  }, [prefix]);
-  async function watch(signal: AbortSignal): Promise<void> {
-    for await (const changes of changesBelow(prefix, signal)) {
-      if (typeof changes === "string") {
-        setProblem(changes === "away" ? AWAY : GAP);
-        continue;
-      }
-      setProblem((before) => (before === AWAY ? "" : before));
-      if (changes.length === 0) continue;
-      const time = Date.now();
-      const rows = changes.map((change) => ({ ...change, time })).reverse();
-      setSeen((before) => [...rows, ...before].slice(0, ROWS_MAX));
-    }
-  }
-  const isInterrupted = problem === AWAY || state === "unreachable" || status?.hasLeader === false;
-  const progress = seen.length === 0 ? "Changes appear here as they happen." : "Watching";
+  // A member without a leader keeps the stream open, but has no changes to send.
+  const isCutOff = state === "unreachable" || status?.hasLeader === false || status?.isCutOff;
+  const freshness = isCutOff && (own === null || own.state === "current") ? CUT_OFF : own;
+  const isWell = freshness === null || freshness.state === "current";
   return (
     <>
-      {problem !== "" && problem !== AWAY && <ProblemNote text={problem} />}
-      <p class="live" role="status">
-        <Icon name={isInterrupted ? "warning" : "live"} /> {isInterrupted ? AWAY : progress}
+      <p class={isWell ? "live" : "live caution"} role="status">
+        <Icon name={isWell ? "live" : "warning"} /> {statusText(freshness)}{" "}
+        {freshness?.state === "ended" && (
+          <button type="button" class="quiet" onClick={retry}>
+            Retry
+          </button>
+        )}
       </p>
-      <table class="changes">
-        <tbody>
-          {seen.map((change) => (
-            <Row key={`${change.revision} ${change.key}`} change={change} from={prefix} />
-          ))}
-        </tbody>
-      </table>
+      {dropped > 0 && (
+        <p class="note">
+          Only the latest {countText(FEED_ROWS_MAX)} changes are kept. This page has dropped{" "}
+          {countOf(dropped, "older change")}.
+        </p>
+      )}
+      <List
+        noun="change"
+        rows={rows}
+        columns={columnsOf(prefix)}
+        textOf={({ change, begin }) => (change ? `${textOfName(change.key)} ${begin}` : GAP)}
+        empty={isWell ? "Changes appear here as they happen." : ""}
+      />
     </>
   );
 }
 
-function Row({ change, from }: { readonly change: Seen; readonly from: KeyName }) {
-  const { type, key, revision, version, time, value } = change;
-  const what = type === "delete" ? "deleted" : version === 1 ? "created" : "changed";
-  return (
-    <tr>
-      <td class="when">
-        <Moment time={time} />
-      </td>
-      <td class={what}>{what}</td>
-      <td>
-        <a href={keyAddress(key, { revision: String(revision) })}>
-          <NameText name={key.slice(from.length) || key} />
-        </a>
-      </td>
-      <td class="begin minor">{value !== undefined && !isSecretName(key) && beginOf(value)}</td>
-    </tr>
-  );
+function statusText(freshness: Freshness | null): string {
+  if (freshness === null) return "Connecting …";
+  if (freshness.state === "current") return "Watching";
+  const what = freshness.state === "ended" ? "has ended" : `is ${freshness.state}`;
+  return `The watch ${what}. ${freshness.reason}`;
 }
 
-function beginOf(value: JsonBytes): string {
-  const text = typeof value === "string" ? value : exactText(bytesOfJson(value));
-  if (text === null || text.startsWith("k8s\0")) return "";
-  return visibleName(text.slice(0, BEGIN_CHARACTERS));
+function kindOf({ change }: FeedRow): string {
+  if (change === null) return "gap";
+  if (change.type === "delete") return "deleted";
+  return change.version === 1 ? "created" : "changed";
+}
+
+function columnsOf(prefix: KeyName): Column<FeedRow>[] {
+  const link = ({ key, type, revision }: NonNullable<FeedRow["change"]>) => (
+    // A deletion leads to the value that it has removed.
+    <a href={keyAddress(key, { revision: String(type === "delete" ? revision - 1 : revision) })}>
+      <NameText name={key.slice(prefix.length) || key} />
+    </a>
+  );
+  return [
+    {
+      name: "Received",
+      cell: ({ time }) => (
+        <span class="when">
+          <Moment time={time} />
+        </span>
+      ),
+    },
+    {
+      name: "Change",
+      cell: (row) => <span class={row.change ? kindOf(row) : "warn"}>{kindOf(row)}</span>,
+    },
+    {
+      name: "Key",
+      cell: ({ change }) => (change ? link(change) : <strong class="warn">{GAP}</strong>),
+    },
+    {
+      name: "Begins with",
+      isWide: true,
+      isMinor: true,
+      cell: ({ begin }) => <span class="key note">{begin}</span>,
+    },
+  ];
 }

@@ -1,11 +1,11 @@
 import { keyAddress, NameText } from "../parts/key-link.tsx";
-import { Shown } from "../parts/states.tsx";
+import { PagedList } from "../parts/paged-list.tsx";
 import { Tabs } from "../parts/tabs.tsx";
 import { addressOf, type Fields, goTo } from "../state/address.ts";
-import { type KeyName, textOfName } from "../state/key-name.ts";
+import { type KeyName, queryField, textOfName } from "../state/key-name.ts";
 import { send } from "../state/requests.ts";
 import { searchPath } from "../state/search.ts";
-import { useData } from "../state/use-data.ts";
+import { usePages } from "../state/use-pages.ts";
 import { walkItems } from "./walk-items.ts";
 
 const MATCHES_MAX = 100;
@@ -20,10 +20,13 @@ interface MatchesProps {
 export function Matches({ search, selected }: MatchesProps) {
   const find = search.find!;
   const part = search.in === "values" ? "value" : "name";
-  const path = searchPath(search, MATCHES_MAX);
-  const names = useData(path, async (signal) => {
-    const text = await (await send(path, { signal })).text();
-    return text.split("\n").filter((name) => name !== "");
+  // The additional match shows whether another page follows.
+  const path = searchPath(search, MATCHES_MAX + 1);
+  const names = usePages(path, async (after, signal) => {
+    const text = await (await send(path + queryField("after", after), { signal })).text();
+    const all = text.split("\n").filter((name) => name !== "");
+    const found = all.slice(0, MATCHES_MAX);
+    return { found, size: found.length, next: all.length > MATCHES_MAX ? found.at(-1) : undefined };
   });
   // A search in values may take long, so the previous matches must not pass for its result.
   const shown =
@@ -36,31 +39,26 @@ export function Matches({ search, selected }: MatchesProps) {
       onKeyDown={walkItems}
     >
       <SearchOptions search={search} />
-      <Shown of={shown} name="matches">
-        {(found) =>
+      <PagedList of={shown} noun="match">
+        {({ found }) =>
           found.length === 0 ? (
             <p class="empty">
               No key has “{textOfName(find)}” in its {part}.
             </p>
           ) : (
-            <>
-              {found.map((name) => (
-                <a
-                  key={name}
-                  class="item"
-                  href={keyAddress(name, search)}
-                  aria-current={name === selected ? "true" : undefined}
-                >
-                  <NameText name={name} />
-                </a>
-              ))}
-              {found.length === MATCHES_MAX && (
-                <p class="empty">These are the first {MATCHES_MAX} matches.</p>
-              )}
-            </>
+            found.map((name) => (
+              <a
+                key={name}
+                class="item"
+                href={keyAddress(name, search)}
+                aria-current={name === selected ? "true" : undefined}
+              >
+                <NameText name={name} />
+              </a>
+            ))
           )
         }
-      </Shown>
+      </PagedList>
     </section>
   );
 }

@@ -1,12 +1,17 @@
 /** Shows the changes below a prefix since an earlier state, and restores it. */
-import { keyAddress, NameText } from "../parts/key-link.tsx";
+import { useState } from "hono/jsx/dom";
+import { Compacted } from "../archive/compacted.tsx";
+import { keyAddress, NameText, prefixAddress } from "../parts/key-link.tsx";
+import { List } from "../parts/paged-list.tsx";
 import { Shown } from "../parts/states.tsx";
-import type { KeyName } from "../state/key-name.ts";
+import type { Column } from "../parts/table.tsx";
+import { type KeyName, textOfName } from "../state/key-name.ts";
 import { type ChangeSince, changesSince } from "../state/past.ts";
+import { useMay } from "../state/permissions.ts";
 import { useData } from "../state/use-data.ts";
-import { mayWrite, useWrites } from "../state/writes.ts";
-import { countOf, countText } from "../text/format.ts";
-import { putKeysBack } from "../transfer/put-back.ts";
+import { lastDeletion, useWrites } from "../state/writes.ts";
+import { countOf, countText, exactTime } from "../text/format.ts";
+import { PrefixRestoreDialog } from "./restore-dialog.tsx";
 
 interface PastProps {
   readonly prefix: KeyName;
@@ -14,70 +19,89 @@ interface PastProps {
 }
 
 export function Past({ prefix, revision }: PastProps) {
-  const changes = useData(`${prefix} ${revision} ${useWrites()}`, (signal) =>
-    changesSince(prefix, revision, signal),
-  );
+  const read = (signal: AbortSignal) =>
+    changesSince(prefix, revision, signal).then((changes) => ({ revision, changes }));
+  const past = useData(`${revision}`, read, 0, useWrites());
+  const may = useMay();
+  if (past.problem?.isCompacted) return <Compacted prefix={prefix} at={revision} />;
   return (
-    <Shown of={changes} name="the changes">
-      {(all) => (
+    <Shown of={past} name="the changes">
+      {({ revision, changes }) => (
         <>
           <p>
-            {all.length === 0 ? "Nothing has changed" : `${countOf(all.length, "key")} changed`}{" "}
-            since revision {countText(revision)}.
+            {changes.length === 0
+              ? "Nothing has changed"
+              : `${countOf(changes.length, "key")} changed`}{" "}
+            since revision {countText(revision)}, as of {exactTime(new Date(past.loadedMs!))}.
           </p>
-          {mayWrite() && <WayBack prefix={prefix} changes={all} revision={revision} />}
-          <Changes changes={all} prefix={prefix} revision={revision} />
+          {may("change", prefix, true) && (
+            <WayBack prefix={prefix} changes={changes} revision={revision} />
+          )}
+          <List
+            noun="key"
+            rows={changes}
+            columns={columnsOf({ prefix, revision })}
+            textOf={({ kind, name }) => `${kind} ${textOfName(name)}`}
+            empty=""
+          />
         </>
       )}
     </Shown>
   );
 }
 
-const ROWS_MAX = 500;
-
-function Changes({
-  changes,
-  prefix,
-  revision,
-}: PastProps & { readonly changes: readonly ChangeSince[] }) {
-  return (
-    <table class="changes">
-      <tbody>
-        {changes.slice(0, ROWS_MAX).map(({ name, kind }) => (
-          <tr key={name}>
-            <td class={kind}>{kind}</td>
-            <td>
-              <a href={keyAddress(name, kind === "created" ? {} : { revision: String(revision) })}>
-                <NameText name={name.slice(prefix.length) || name} />
-              </a>
-            </td>
-          </tr>
-        ))}
-        {changes.length > ROWS_MAX && (
-          <tr>
-            <td />
-            <td>and {countText(changes.length - ROWS_MAX)} more</td>
-          </tr>
-        )}
-      </tbody>
-    </table>
-  );
+function columnsOf({ prefix, revision }: PastProps): Column<ChangeSince>[] {
+  return [
+    { name: "Change", cell: ({ kind }) => <span class={kind}>{kind}</span> },
+    {
+      name: "Key",
+      cell: ({ name, kind }) => (
+        <a href={keyAddress(name, kind === "created" ? {} : { revision: String(revision) })}>
+          <NameText name={name.slice(prefix.length) || name} />
+        </a>
+      ),
+    },
+  ];
 }
 
 interface WayBackProps extends PastProps {
   readonly changes: readonly ChangeSince[];
 }
 
-/** Restores what was changed or deleted since. New keys stay, and those of expired leases are not restored. */
+/** Restores the listed keys that were changed or deleted, unless they have changed again. */
 function WayBack({ prefix, changes, revision }: WayBackProps) {
+  const [chosen, choose] = useState<readonly ChangeSince[] | null>(null);
   const lost = changes.filter(({ kind }) => kind !== "created");
   if (lost.length === 0) return null;
   return (
     <div class="actions">
-      <button type="button" class="main" onClick={() => putKeysBack(prefix, revision, lost)}>
+      <button type="button" class="main" onClick={() => choose(lost)}>
         Restore {countOf(lost.length, "key")}
       </button>
-      <span class="note">New keys are kept. Keys whose lease has expired are skipped.</span>
+      <span class="note">New keys are kept.</span>
+      {chosen !== null && (
+        <PrefixRestoreDialog
+          prefix={prefix}
+          revision={revision}
+          lost={chosen}
+          onClose={() => choose(null)}
+        />
+      )}
     </div>
+  );
+}
+
+/** Leads back to the prefix that the user has last deleted, if it is below this one. */
+export function LastDeletion({ below }: { readonly below: KeyName }) {
+  const deletion = lastDeletion.use();
+  if (!deletion?.prefix.startsWith(below)) return null;
+  const { prefix, revision } = deletion;
+  return (
+    <p class="note">
+      You deleted <NameText name={prefix} /> after revision {countText(revision)}.{" "}
+      <a href={prefixAddress(prefix, { revision: String(revision) })}>
+        Show what has changed since
+      </a>
+    </p>
   );
 }

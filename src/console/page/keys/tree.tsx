@@ -4,6 +4,7 @@ import { byteSizeText } from "../../../base/byte-size.ts";
 import { useElementEffect } from "../parts/element-effect.ts";
 import { Icon } from "../parts/icon.tsx";
 import { keyAddress, NameText, prefixAddress } from "../parts/key-link.tsx";
+import { positionText } from "../parts/paged-list.tsx";
 import { goTo } from "../state/address.ts";
 import { childOf, type KeyName } from "../state/key-name.ts";
 import type { TreeEntry } from "../state/keys.ts";
@@ -32,31 +33,36 @@ interface BranchProps extends TreeProps {
 
 function Branch(props: BranchProps) {
   const { prefix, selected, level } = props;
-  const { data, problem } = useTree(prefix);
+  const { data, problem, position } = useTree(prefix);
   const separators = useSeparators();
   // A tree may have no elements with another role.
   if (data === undefined && problem !== undefined) return <p class="empty">{problem.message}</p>;
   if (data === undefined) return <p class="waiting">Loading keys …</p>;
-  const { count, entries, isAll, showMore } = data;
+  const { entries } = data;
+  const { showPrevious, showNext } = position;
+  const isAll = showPrevious === null && showNext === null;
+  const step = (label: string, show: (() => void) | null) =>
+    show !== null && (
+      <button
+        type="button"
+        role="treeitem"
+        aria-level={level}
+        class="quiet more"
+        tabIndex={-1}
+        onClick={show}
+      >
+        {label} <small>({positionText(position, "key")})</small>
+      </button>
+    );
   const far = isAll ? null : farEntry(prefix, entries, selected, separators);
   return (
     <>
+      {step("Previous", showPrevious)}
       {entries.map((entry) => (
         <Item key={entry.name} {...props} entry={entry} isOnly={entries.length === 1} />
       ))}
       {far !== null && <Item key={far.name} {...props} entry={far} isOnly={false} />}
-      {showMore !== null && (
-        <button
-          type="button"
-          role="treeitem"
-          aria-level={level}
-          class="quiet more"
-          tabIndex={-1}
-          onClick={showMore}
-        >
-          Show more ({countText(count)} keys in total)
-        </button>
-      )}
+      {step("Next", showNext)}
     </>
   );
 }

@@ -4,8 +4,9 @@ import type { DecodedValue } from "../../../api/answers/index.ts";
 import type { KeyName } from "../state/key-name.ts";
 import { getJson } from "../state/requests.ts";
 import { hexTable } from "../text/hex.ts";
+import { formatJson, jsonError } from "../text/json.ts";
 
-export interface Asked {
+interface Asked {
   readonly revision?: string | undefined;
   /** Form of the value; without it, the best one. */
   readonly form?: string | undefined;
@@ -13,16 +14,46 @@ export interface Asked {
   readonly isWhole?: boolean;
 }
 
-export function valuePath(name: KeyName, { revision, form, isWhole }: Asked): string {
+function valuePath(name: KeyName, { revision, form, isWhole }: Asked): string {
   const decode = form === undefined ? "decode" : `decode=${form}`;
   return `/kv/${name}?${decode}${revision ? `&revision=${revision}` : ""}${isWhole ? "&whole" : ""}`;
 }
 
-export async function readValue(path: string, signal?: AbortSignal): Promise<DecodedValue> {
-  const value = await getJson<DecodedValue>(path, signal);
-  const text =
-    value.type === "hex" ? hexTable(value.text, rowBytes()) : value.text.replace(/\n$/, "");
-  return { ...value, text };
+export async function readValue(
+  name: KeyName,
+  asked: Asked,
+  signal?: AbortSignal,
+): Promise<DecodedValue> {
+  const read = (form: string | undefined) =>
+    getJson<DecodedValue>(valuePath(name, { ...asked, form }), signal);
+  const value = await read(asked.form);
+  if (value.type === "hex") return { ...value, text: hexTable(value.text, rowBytes()) };
+  let { text } = value;
+  if (value.type === "json" && value.types.includes("text") && !value.isPart) {
+    // The member formats the parsed value, which has lost duplicate names.
+    const stored = await read("text");
+    const isSame = stored.revision === value.revision && jsonError(stored.text) === null;
+    if (isSame) text = formatJson(stored.text);
+  }
+  return { ...value, text: text.replace(/\n$/, "") };
+}
+
+/** Reads two revisions in one form: the wanted one, or the best that both can take. */
+export async function readComparison(
+  name: KeyName,
+  revisions: readonly [before: string, after: string | undefined],
+  wanted: string | undefined,
+  signal: AbortSignal,
+): Promise<[before: DecodedValue, after: DecodedValue]> {
+  const read = (form: string | undefined) =>
+    Promise.all([
+      readValue(name, { revision: revisions[0], form }, signal),
+      readValue(name, { revision: revisions[1], form }, signal),
+    ]);
+  const [before, after] = await read(undefined);
+  const forms = after.types.filter((form) => before.types.includes(form));
+  const form = forms.find((each) => each === wanted) ?? forms[0];
+  return before.type === form && after.type === form ? [before, after] : read(form);
 }
 
 /** Returns the number of bytes in a row of digits, which depends on the screen. */
@@ -31,7 +62,7 @@ function rowBytes(): number {
 }
 
 /** Returns whether a key is an object of Kubernetes with passwords or keys. */
-export function isSecret(name: KeyName, { text }: DecodedValue): boolean {
+export function isSecret(name: KeyName, { text }: Pick<DecodedValue, "text">): boolean {
   return isSecretName(name) || /^\s*"?kind"?: "?Secret\b/m.test(text);
 }
 

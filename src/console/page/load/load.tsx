@@ -1,12 +1,14 @@
 /** Shows the largest prefixes, and the clients and keys that keep the member busy. */
 import type { CallUse, TopReport, WatchUse } from "../../../api/index.ts";
 import { byteSizeText } from "../../../base/byte-size.ts";
+import { List } from "../parts/paged-list.tsx";
 import { Shown } from "../parts/states.tsx";
-import { type Column, Table } from "../parts/table.tsx";
+import type { Column } from "../parts/table.tsx";
 import { getJson } from "../state/requests.ts";
 import { useData } from "../state/use-data.ts";
 import { countText, millisecondsText, rounded, spanText } from "../text/format.ts";
 import { visibleName } from "../text/visible.ts";
+import { MemberLoads } from "./members.tsx";
 import { Group, Space } from "./space.tsx";
 
 const EVERY_MS = 2000;
@@ -16,6 +18,7 @@ export function Load() {
   return (
     <div class="page">
       <h1>Load</h1>
+      <MemberLoads />
       <Shown of={report} name="the load report">
         {(top) => <Report top={top} />}
       </Shown>
@@ -34,30 +37,47 @@ function Report({ top }: { readonly top: TopReport }) {
         growthSeconds={growthSeconds}
       />
       <p class="note">
-        The following tables show the requests that this member served in the last{" "}
+        The following tables show the heaviest requests that this member served in the last{" "}
         {spanText(Math.max(1, seconds))}. Other members are not included.
       </p>
-      <Table
+      <List
         title="Prefixes"
+        noun="prefix"
+        textOf={nameOf}
         rows={prefixes}
         columns={[{ name: "Prefix", cell: ({ name }) => <Group name={name} /> }, ...uses]}
         empty="No requests."
       />
-      <Table
+      <List
         title="Range reads"
+        noun="range"
+        textOf={nameOf}
         rows={lists}
         columns={[{ name: "Range", cell: ({ name }) => <Range name={name} /> }, ...uses]}
         empty="No range reads."
       />
-      <Table
+      <List
         title="Clients"
+        noun="client"
+        textOf={nameOf}
         rows={clients}
         columns={[{ name: "Client", cell: ({ name }) => <bdi>{visibleName(name)}</bdi> }, ...uses]}
         empty="No clients."
       />
-      <Table title="Watchers" rows={watches} columns={WATCH_COLUMNS} empty="No watchers." />
+      <List
+        title="Watchers"
+        noun="stream"
+        textOf={nameOf}
+        rows={watches}
+        columns={WATCH_COLUMNS}
+        empty="No watchers."
+      />
     </>
   );
+}
+
+function nameOf({ name }: CallUse | WatchUse): string {
+  return name;
 }
 
 /** Shows a range. Ranges are texts, such as "a/*" for a prefix, and no links. */
@@ -77,6 +97,7 @@ function columnsOf(seconds: number): Column<CallUse>[] {
     {
       name: "Slowest",
       isNumber: true,
+      isMinor: true,
       cell: ({ slowestSeconds }) => millisecondsText(slowestSeconds * 1000),
     },
   ];

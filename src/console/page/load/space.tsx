@@ -1,8 +1,9 @@
 import type { SpaceUse } from "../../../api/index.ts";
 import { byteSizeText } from "../../../base/byte-size.ts";
 import { KeyLink } from "../parts/key-link.tsx";
+import { List } from "../parts/paged-list.tsx";
 import { Share } from "../parts/share.tsx";
-import { type Column, Table } from "../parts/table.tsx";
+import type { Column } from "../parts/table.tsx";
 import { nameOfText } from "../state/key-name.ts";
 import { countText, spanText } from "../text/format.ts";
 
@@ -11,14 +12,14 @@ interface SpaceProps {
   /** Duration of the measured growth. Without it, growth is not shown. */
   readonly growthSeconds?: number | undefined;
   readonly unattributedBytes?: number | undefined;
-  readonly rowsMax?: number;
+  readonly pageRows?: number;
 }
 
 /** Shortest duration after which growth is shown. */
 const GROWTH_SECONDS_MIN = 60;
 
 /** Shows the largest prefixes. */
-export function Space({ space, growthSeconds = 0, unattributedBytes = 0, rowsMax }: SpaceProps) {
+export function Space({ space, growthSeconds = 0, unattributedBytes = 0, pageRows }: SpaceProps) {
   const sum = space.reduce((total, { bytes }) => total + bytes, unattributedBytes);
   const columns: Column<SpaceUse>[] = [
     { name: "Prefix", cell: ({ name }) => <Group name={name} /> },
@@ -38,12 +39,14 @@ export function Space({ space, growthSeconds = 0, unattributedBytes = 0, rowsMax
   ];
   return (
     <>
-      <Table
+      <List
+        noun="prefix"
+        textOf={({ name }) => name}
         title="Storage by prefix"
         rows={space}
         columns={columns}
         empty="The store is empty."
-        rowsMax={rowsMax}
+        pageRows={pageRows}
       />
       {space.length > 0 && unattributedBytes > 0 && (
         <p class="note">Another {byteSizeText(unattributedBytes)} is not attributed to a prefix.</p>
@@ -66,5 +69,7 @@ function growthColumn(seconds: number): Column<SpaceUse> {
 /** Shows the common prefix of some keys, or a note for keys without one. */
 export function Group({ name }: { readonly name: string }) {
   if (name === "") return <span class="note">keys without a prefix</span>;
+  // Calls without keys are listed by their method, in parentheses.
+  if (name.endsWith(")")) return <span class="key">{name}</span>;
   return <KeyLink name={nameOfText(name)} isPrefix />;
 }

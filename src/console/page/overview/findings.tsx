@@ -6,10 +6,10 @@ import type { Finding } from "../state/cluster.ts";
 interface FindingsProps {
   readonly findings: readonly Finding[];
   /** Sentence above the list, which may be the beginning of the first finding. */
-  readonly headline: string;
+  readonly headline?: string;
 }
 
-export function Findings({ findings, headline }: FindingsProps) {
+export function Findings({ findings, headline = "" }: FindingsProps) {
   return (
     <ul class="findings">
       {findings.map(({ severity, text, remedy }) => (

@@ -1,4 +1,5 @@
 import { byteSizeText } from "../../../base/byte-size.ts";
+import { ETCD_VERSION } from "../../../base/version.ts";
 import { CopyButton } from "../parts/copy-button.tsx";
 import { Share } from "../parts/share.tsx";
 import type { Cluster, Member } from "../state/cluster.ts";
@@ -66,15 +67,20 @@ function Card({ member, cluster }: { readonly member: Member; readonly cluster: 
           <CopyButton text={id} label={`Copy the ID of ${name}`} />
         </dd>
         {version !== undefined && <dt>Version</dt>}
-        {version !== undefined && <dd>{version}</dd>}
+        {version !== undefined && (
+          <dd>
+            cairn {version}
+            {id === status?.memberId && <small> (etcd API {ETCD_VERSION})</small>}
+          </dd>
+        )}
         {lag !== undefined && <dt>State</dt>}
         {lag !== undefined && <dd>{lagText(lag, cluster)}</dd>}
         {load !== undefined && <dt>Disk sync</dt>}
         {load !== undefined && <dd>{latencyText(load.diskSyncP99Ms)}</dd>}
-        {dbInUseBytes !== undefined && <dt>Data</dt>}
-        {dbInUseBytes !== undefined && (
-          <dd title={`${byteSizeText(dbBytes ?? 0)} on disk`}>{byteSizeText(dbInUseBytes)}</dd>
-        )}
+        {dbInUseBytes !== undefined && <dt>Data in use</dt>}
+        {dbInUseBytes !== undefined && <dd>{byteSizeText(dbInUseBytes)}</dd>}
+        {dbBytes !== undefined && <dt>Database file</dt>}
+        {dbBytes !== undefined && <dd>{byteSizeText(dbBytes)}</dd>}
       </dl>
       {!isReachable && name !== "" && (
         <p class="note">

@@ -1,29 +1,33 @@
 /** Shows whether all is well: one sentence, then the members, then curves. */
 import type { TopReport } from "../../../api/index.ts";
 import { byteSizeText } from "../../../base/byte-size.ts";
-import { Contents } from "../keys/prefix-view.tsx";
+import { Contents } from "../keys/contents.tsx";
 import { Space } from "../load/space.tsx";
 import { Icon } from "../parts/icon.tsx";
 import { Moment } from "../parts/moment.tsx";
+import { List } from "../parts/paged-list.tsx";
 import { Shown, StaleNote } from "../parts/states.tsx";
-import { type Column, Table } from "../parts/table.tsx";
+import type { Column } from "../parts/table.tsx";
 import { type Certificate, type Cluster, useCluster } from "../state/cluster.ts";
+import { useMay } from "../state/permissions.ts";
 import { getJson } from "../state/requests.ts";
-import { useConnection, useIsRestricted, useOutage } from "../state/status.ts";
+import { useConnection, useOutage } from "../state/status.ts";
 import { useData } from "../state/use-data.ts";
-import { countText, quotaText } from "../text/format.ts";
+import { countText } from "../text/format.ts";
 import { Curves } from "./curves.tsx";
 import { Findings } from "./findings.tsx";
 import { Members } from "./members.tsx";
 
 export function Overview() {
-  return <div class="page overview">{useIsRestricted() ? <UserOverview /> : <RootOverview />}</div>;
+  return (
+    <div class="page overview">{useMay()("administer") ? <RootOverview /> : <UserOverview />}</div>
+  );
 }
 
 function RootOverview() {
   const cluster = useCluster();
   const { state } = useConnection();
-  const isCurrent = state === "connected" && cluster.problem === undefined;
+  const isCurrent = state === "connected" && cluster.freshness.state === "current";
   return (
     <Shown of={cluster} name="the state of the cluster">
       {(data) => <Health cluster={data} isCurrent={isCurrent} />}
@@ -79,14 +83,14 @@ function Health({ cluster, isCurrent }: HealthProps) {
   // The rest of the summary repeats the findings.
   const headline = summary.split(/(?<=\.) /, 1)[0]!;
   const bytes = Math.max(...members.map(({ dbInUseBytes = 0 }) => dbInUseBytes));
-  const quota = quotaBytes === null ? "" : ` of ${quotaText(quotaBytes)}`;
+  const quota = quotaBytes === null ? "" : ` of ${byteSizeText(quotaBytes)}`;
   return (
     <>
       <Verdict isCurrent={isCurrent} isWell={isWell} summary={headline} />
       {isCurrent && findings.length > 0 && <Findings findings={findings} headline={headline} />}
       <dl class="facts">
         <Fact name="Keys" value={countText(keys)} />
-        <Fact name="Data" value={byteSizeText(bytes) + quota} />
+        <Fact name="Data in use" value={byteSizeText(bytes) + quota} />
         <Fact name="Revision" value={countText(revision)} />
         {cluster.lastRestore && (
           <Fact name="Restored at revision" value={countText(cluster.lastRestore.revision)} />
@@ -96,7 +100,14 @@ function Health({ cluster, isCurrent }: HealthProps) {
       <Curves load={cluster.load} />
       <Largest />
       {certificates.length > 0 && (
-        <Table title="Certificates" rows={certificates} columns={CERTIFICATE_COLUMNS} empty="" />
+        <List
+          title="Certificates"
+          noun="certificate"
+          textOf={({ name, member }) => `${name} ${member}`}
+          rows={certificates}
+          columns={CERTIFICATE_COLUMNS}
+          empty=""
+        />
       )}
     </>
   );
@@ -109,7 +120,11 @@ function Largest() {
   const read = (signal: AbortSignal) => getJson<TopReport>("/debug/top", signal);
   const { data } = useData("load", read, SPACE_EVERY_MS);
   return data === undefined ? null : (
-    <Space space={data.space} unattributedBytes={data.unattributedBytes} rowsMax={PREFIXES_SHOWN} />
+    <Space
+      space={data.space}
+      unattributedBytes={data.unattributedBytes}
+      pageRows={PREFIXES_SHOWN}
+    />
   );
 }
 

@@ -1,4 +1,5 @@
 import { type Child, useRef } from "hono/jsx/dom";
+import { setRenewing, useSession } from "../state/session.ts";
 import { useElementEffect } from "./element-effect.ts";
 
 interface DialogProps {
@@ -12,10 +13,19 @@ interface DialogProps {
 export function Dialog({ title, isWide, onClose, children }: DialogProps) {
   const dialog = useRef<HTMLDialogElement>(null);
   useElementEffect(dialog, (element) => element.showModal(), []);
+  const { state } = useSession();
   return (
     <dialog ref={dialog} class={isWide ? "large" : undefined} aria-label={title} onClose={onClose}>
       <h2>{title}</h2>
-      {children}
+      {state === "ended" && (
+        <p class="caution">
+          Your session has ended.{" "}
+          <button type="button" class="quiet" onClick={() => setRenewing(true)}>
+            Log in again
+          </button>
+        </p>
+      )}
+      <div class="content">{children}</div>
     </dialog>
   );
 }

@@ -1,8 +1,10 @@
 /** Shown in place of data that is awaited, missing or wrong. */
 import type { Child } from "hono/jsx/dom";
-import { type Problem, serializableReads } from "../state/requests.ts";
+import { isReadOnly } from "../state/permissions.ts";
+import { serializableReads } from "../state/requests.ts";
 import { useConnection, useOutage } from "../state/status.ts";
 import type { Loaded } from "../state/use-data.ts";
+import { exactTime } from "../text/format.ts";
 
 /** Appears only after a moment, so that quick answers do not flicker. */
 export function Waiting({ for: what }: { readonly for: string }) {
@@ -21,18 +23,26 @@ export function ProblemNote({ text }: { readonly text: string }) {
   );
 }
 
-interface ReadFailureProps {
-  readonly problem: Problem;
-  /** Whether the result of an earlier read is still shown. */
-  readonly hasData: boolean;
-}
+type FreshnessProps = Pick<Loaded<unknown>, "freshness"> &
+  Partial<Pick<Loaded<unknown>, "loadedMs" | "problem">>;
 
-/** Explains a failed read. Missing permissions are not errors, and an outage has its own banner. */
-export function ReadFailure({ problem, hasData }: ReadFailureProps) {
-  const outage = useOutage();
-  if (problem.isDenied) return <p class="empty">{problem.message}</p>;
-  if (outage === null || !problem.isPassing) return <ProblemNote text={problem.message} />;
-  return hasData ? null : <p class="empty">Not available during the outage.</p>;
+/** Says why a view is not current. Missing permissions are not errors. */
+export function FreshnessNote({
+  of: { freshness, loadedMs, problem },
+}: {
+  readonly of: FreshnessProps;
+}) {
+  if (freshness.state === "current") return null;
+  const { state, reason } = freshness;
+  if (problem?.isDenied) return <p class="empty">{reason}</p>;
+  if (state === "ended") return <ProblemNote text={reason} />;
+  return (
+    <p class="caution" role="status">
+      <strong>{state === "behind" ? "Possibly out of date." : "Updates are interrupted."}</strong>{" "}
+      {loadedMs !== undefined && `This was read on ${exactTime(new Date(loadedMs))}. `}
+      {reason}
+    </p>
+  );
 }
 
 /** Repeats an outage inside a dialog, which covers the banner. */
@@ -58,7 +68,7 @@ export function StaleNote() {
 
 /** Shows data when they have arrived. A problem with newer data is shown above the old ones. */
 export function Shown<Data>({
-  of: { data, problem },
+  of: loaded,
   name,
   children,
 }: {
@@ -67,17 +77,19 @@ export function Shown<Data>({
   readonly name: string;
   readonly children: (data: Data) => Child;
 }) {
+  const { data, problem } = loaded;
   return (
     <>
-      {problem !== undefined && <ReadFailure problem={problem} hasData={data !== undefined} />}
+      <FreshnessNote of={loaded} />
       {data !== undefined && children(data)}
       {data === undefined && problem === undefined && <Waiting for={name} />}
     </>
   );
 }
 
-/** Stands in place of a form that a link leads to, if the console may not write. */
+/** Stands in place of a form that a link leads to, if the user may not write. */
 export function ReadOnlyNote() {
+  if (!isReadOnly()) return <p class="note">Your roles do not grant permission to edit this.</p>;
   return (
     <p class="note">
       This console is read-only. To edit keys, start the member with <code>--console=write</code>.

@@ -11,17 +11,14 @@ export interface Column<Row> {
 }
 
 interface TableProps<Row> {
-  readonly title?: string;
   readonly rows: readonly Row[];
   readonly columns: readonly Column<Row>[];
   /** Text instead of a table without rows. */
   readonly empty: string;
-  readonly rowsMax?: number;
 }
 
-const ROWS_MAX = 12;
-
-export function Table<Row>({ title, rows, columns, empty, rowsMax = ROWS_MAX }: TableProps<Row>) {
+/** Shows all of its rows. Lists that can be long go through paged-list.tsx. */
+export function Table<Row>({ rows, columns, empty }: TableProps<Row>) {
   const line = (row: Row, index: number) => (
     <tr key={index}>
       {columns.map(({ name, cell, ...kind }) => (
@@ -31,26 +28,20 @@ export function Table<Row>({ title, rows, columns, empty, rowsMax = ROWS_MAX }: 
       ))}
     </tr>
   );
+  if (rows.length === 0) return <p class="empty">{empty}</p>;
   return (
-    <section>
-      {title !== undefined && <h2>{title}</h2>}
-      {rows.length === 0 ? (
-        <p class="empty">{empty}</p>
-      ) : (
-        <table>
-          <thead>
-            <tr>
-              {columns.map(({ name, ...kind }) => (
-                <th key={name} class={classOf(kind)}>
-                  {name}
-                </th>
-              ))}
-            </tr>
-          </thead>
-          <tbody>{rows.slice(0, rowsMax).map(line)}</tbody>
-        </table>
-      )}
-    </section>
+    <table>
+      <thead>
+        <tr>
+          {columns.map(({ name, ...kind }) => (
+            <th key={name} class={classOf(kind)}>
+              {name}
+            </th>
+          ))}
+        </tr>
+      </thead>
+      <tbody>{rows.map(line)}</tbody>
+    </table>
   );
 }
 

@@ -42,8 +42,9 @@ export function addressOf(view: string, fields: Fields = {}): string {
 /** Goes to another address. One that only refines the current one can replace it in the history. */
 export function goTo(address: string, isRefinement = false): void {
   if (address === location.pathname + location.search) return;
-  if (isRefinement) history.replaceState(null, "", address);
-  else history.pushState(null, "", address);
+  // The state names the login that the entry belongs to.
+  if (isRefinement) history.replaceState(history.state, "", address);
+  else history.pushState(history.state, "", address);
   changed();
 }
 

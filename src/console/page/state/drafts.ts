@@ -3,8 +3,7 @@
  * Browsers may write that storage to disk, so drafts that look like credentials are only kept in memory.
  */
 import { looksSensitive } from "../text/sensitive.ts";
-import { ROOT } from "./address.ts";
-import { onSessionChange, session, useSession } from "./session.ts";
+import { keepUserState, readUserState } from "./session.ts";
 import { createStore } from "./store.ts";
 import type { Seen } from "./writes.ts";
 
@@ -28,81 +27,32 @@ export interface Draft {
 }
 
 export interface KeptDraft extends Draft {
-  /** Null if it was written without a login. */
-  readonly user: string | null;
   readonly survivesReload: boolean;
 }
 
-/** A proxy may serve several clusters from one origin. */
-const STORAGE_PREFIX = `cairn-draft ${ROOT} `;
-
-const store = createStore<readonly KeptDraft[]>(storedDrafts());
-
-// Drafts contain stored values, which the next user of the tab may not be allowed to read.
-onSessionChange(() => {
-  if (session().user === null) return;
-  for (const draft of store.get()) {
-    if (!isOwn(draft)) remove(draft);
-    else if (draft.user === null) keepDraft(draft);
-  }
-});
-
-function storedDrafts(): KeptDraft[] {
-  try {
-    return Object.keys(sessionStorage)
-      .filter((key) => key.startsWith(STORAGE_PREFIX))
-      .map((key) => JSON.parse(sessionStorage.getItem(key)!));
-  } catch {
-    return [];
-  }
-}
-
-function storageKey({ user, id }: KeptDraft): string {
-  return STORAGE_PREFIX + JSON.stringify([user, id]);
-}
-
-/** Returns false if the storage is full or disabled. */
-function persist(draft: KeptDraft): boolean {
-  try {
-    sessionStorage.setItem(storageKey(draft), JSON.stringify(draft));
-    return true;
-  } catch {
-    return false;
-  }
-}
-
-function isOwn({ user }: KeptDraft): boolean {
-  return user === null || user === session().user;
-}
+const store = createStore<readonly KeptDraft[]>(readUserState("draft "));
 
 export function findDraft(id: string): KeptDraft | undefined {
-  return store.get().find((draft) => draft.id === id && isOwn(draft));
+  return store.get().find((draft) => draft.id === id);
 }
 
 export function keepDraft(draft: Draft): void {
   discardDraft(draft.id);
-  const kept = { ...draft, user: session().user, survivesReload: true };
   const isSensitive = looksSensitive(draft.name, [draft.text, draft.base?.value ?? ""]);
-  store.set([...store.get(), { ...kept, survivesReload: !isSensitive && persist(kept) }]);
+  const survivesReload =
+    !isSensitive && keepUserState(`draft ${draft.id}`, { ...draft, survivesReload: true });
+  store.set([...store.get(), { ...draft, survivesReload }]);
 }
 
 export function discardDraft(id: string): void {
-  const draft = findDraft(id);
-  if (draft !== undefined) remove(draft);
+  keepUserState(`draft ${id}`, null);
+  store.set(store.get().filter((draft) => draft.id !== id));
 }
 
-function remove(draft: KeptDraft): void {
-  if (draft.survivesReload) sessionStorage.removeItem(storageKey(draft));
-  store.set(store.get().filter((other) => other !== draft));
-}
-
-/** Returns the drafts of the current user. */
 export function useDrafts(): readonly KeptDraft[] {
-  useSession();
-  return store.use().filter(isOwn);
+  return store.use();
 }
 
-/** Returns whether any user has a draft in this tab. */
 export function hasDrafts(): boolean {
   return store.get().length > 0;
 }

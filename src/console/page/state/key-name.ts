@@ -90,3 +90,9 @@ export function childOf(prefix: KeyName, name: KeyName, separators: string): Key
   );
   return name.slice(0, Math.min(...ends));
 }
+
+/** Returns a further field of a query, or "" without a value. */
+export function queryField(field: string, name: KeyName | undefined): string {
+  if (name === undefined) return "";
+  return `&${field}=${name.replaceAll("&", "%26").replaceAll("+", "%2B")}`;
+}

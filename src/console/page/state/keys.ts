@@ -5,8 +5,9 @@ import type {
   JsonBytes,
   TreePage as TreeAnswer,
 } from "../../../api/answers/index.ts";
-import { type KeyName, nameOfJson } from "./key-name.ts";
+import { type KeyName, nameOfJson, queryField } from "./key-name.ts";
 import { getJson, Problem } from "./requests.ts";
+import type { Page } from "./use-pages.ts";
 import type { Seen } from "./writes.ts";
 
 export type Revision = History["entries"][number];
@@ -23,26 +24,39 @@ export interface TreeEntry extends Omit<AnsweredEntry, "name" | "count"> {
   readonly isPrefix: boolean;
 }
 
-export interface TreePage extends Omit<TreeAnswer, "entries"> {
+/** A page of the children of a prefix. Its size and total count keys. */
+export interface TreePage extends Page {
   readonly entries: readonly TreeEntry[];
+  readonly total: number;
+  /** Size of the keys on this page. */
+  readonly bytes: number;
+  /** Revision that is shown; undefined unless the user may read all keys below the prefix. */
+  readonly revision: number | undefined;
 }
 
-export function treePath(prefix: KeyName, limit: number, separators: string): string {
-  return `/kv/${prefix}?tree&limit=${limit}&separator=${separators}`;
-}
+const CHILDREN_MAX = 200;
 
 export async function readTree(
-  path: string,
+  prefix: KeyName,
   separators: string,
+  after: KeyName | undefined,
   signal?: AbortSignal,
 ): Promise<TreePage> {
-  const page = await getJson<TreeAnswer>(path, signal);
+  const path = `/kv/${prefix}?tree&limit=${CHILDREN_MAX}&separator=${separators}`;
+  const page = await getJson<TreeAnswer>(path + queryField("after", after), signal);
   const entries = page.entries.map(({ name: given, ...entry }) => {
     const name = nameOfJson(given);
     const { isKey, count } = entry;
     return { ...entry, name, isPrefix: !isKey || (separators.includes(name.at(-1)!) && count > 1) };
   });
-  return { ...page, entries };
+  return {
+    entries,
+    revision: page.revision,
+    total: page.count,
+    size: entries.reduce((sum, { count }) => sum + count, 0),
+    bytes: entries.reduce((sum, { bytes = 0 }) => sum + bytes, 0),
+    next: page.next && entries.at(-1)!.name,
+  };
 }
 
 export interface Entry extends Seen {

@@ -21,6 +21,14 @@ interface Names {
   readonly entries: readonly (Seen & { readonly key: JsonBytes })[];
 }
 
+/** Returns the command that lists the keys that were deleted since a time or revision, and can restore them. */
+export function undeleteCommand(prefix: KeyName, at: string | number): string {
+  const word = shellWord(textOfName(prefix));
+  return prefix.startsWith("-")
+    ? `cairn ctl undelete --at ${at} --prefix -- ${word}`
+    : `cairn ctl undelete --prefix ${word} --at ${at}`;
+}
+
 /** Returns the newest revision at a time, such as "10m" ago. */
 export async function revisionAt(prefix: KeyName, time: string): Promise<number> {
   const at = encodeURIComponent(time);
@@ -48,11 +56,10 @@ export async function changesSince(
   const before = await keysBelow(prefix, revision, signal);
   const after = await keysBelow(prefix, null, signal);
   if (before === null || after === null) {
-    const command = `cairn ctl undelete --prefix ${shellWord(textOfName(prefix))} --at ${revision}`;
     throw new Problem(
       -1,
       `This page cannot compare more than ${KEYS_MAX} keys. ` +
-        `To list and restore the deleted keys, run: ${command}`,
+        `To list and restore the deleted keys, run: ${undeleteCommand(prefix, revision)}`,
     );
   }
   const changes: ChangeSince[] = [];

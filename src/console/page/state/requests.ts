@@ -1,11 +1,14 @@
 /** Requests to the member, in the name of the tab's user. */
 import { ROOT } from "./address.ts";
-import { askForLogin, session } from "./session.ts";
+import { endSession, session } from "./session.ts";
 import { createStore } from "./store.ts";
 
 /** No answer; and answers of proxies without their member, and of members without a leader. */
 const PASSING: readonly number[] = [0, 502, 503, 504];
+const UNAUTHORIZED = 401;
 const FORBIDDEN = 403;
+const GONE = 410;
+const PRECONDITION_FAILED = 412;
 const TIMEOUT_MS = 60_000;
 
 /** Failed request, with the member's message. */
@@ -28,22 +31,49 @@ export class Problem extends Error {
   get isDenied(): boolean {
     return this.status === FORBIDDEN;
   }
+
+  get needsLogin(): boolean {
+    return this.status === UNAUTHORIZED;
+  }
+
+  get isConflict(): boolean {
+    return this.status === PRECONDITION_FAILED;
+  }
+
+  get isCompacted(): boolean {
+    return this.status === GONE;
+  }
 }
 
 const NO_ANSWER = "This page cannot reach the member.";
 const DENIED = "permission denied";
 const NOT_ALLOWED = "Your roles do not grant permission for this.";
+const ENDED = "This was not done, because your session had ended. Retry after you have logged in.";
+const PUBLIC_PATHS: readonly string[] = ["/status", "/v3/auth/authenticate"];
 /** Messages with which etcd's gateway refuses unknown callers, with several statuses. */
 const WANTS_LOGIN = /user name is empty|invalid auth token|revision in the header is old/;
 
 /** Whether keys are read from the member's local copy, because it cannot serve linearizable reads. */
 export const serializableReads = createStore(false);
 
+/** Returns the error of a write whose condition has failed. */
+export function conflict(): Problem {
+  return new Problem(PRECONDITION_FAILED, "The key has changed.");
+}
+
+/** Returns the error that the member would give for a request that the user may not make. */
+export function denial(): Problem {
+  return new Problem(FORBIDDEN, NOT_ALLOWED);
+}
+
 export async function send(path: string, options: RequestInit = {}): Promise<Response> {
   const headers = new Headers(options.headers);
   // This header keeps the browser from asking for a password itself.
   headers.set("X-Requested-With", "console");
-  const { token } = session();
+  const { login, state } = session();
+  const needsSession = !PUBLIC_PATHS.includes(path);
+  if (needsSession && state !== "open") throw new Problem(UNAUTHORIZED, ENDED);
+  const token = login?.token ?? null;
   if (token !== null) headers.set("Authorization", token);
   let response: Response;
   try {
@@ -65,7 +95,11 @@ export async function send(path: string, options: RequestInit = {}): Promise<Res
   const { status, statusText } = response;
   const unknown = PASSING.includes(status) ? NO_ANSWER : `${status} ${statusText}`;
   const message = (error ?? gatewayMessage)?.replace(/^etcdserver: /, "") ?? unknown;
-  if (status === 401 || WANTS_LOGIN.test(message)) askForLogin();
+  if (needsSession && (status === UNAUTHORIZED || WANTS_LOGIN.test(message))) {
+    // The user may have logged in again while the request was pending.
+    if (session().login === login) endSession();
+    throw new Problem(UNAUTHORIZED, applied === true ? message : ENDED, applied === true);
+  }
   throw new Problem(status, message === DENIED ? NOT_ALLOWED : message, applied === true);
 }
 

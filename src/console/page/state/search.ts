@@ -1,4 +1,5 @@
 import type { Fields } from "./address.ts";
+import { queryField } from "./key-name.ts";
 
 /** Returns the fields of an address that describe a search. */
 export function searchOf({ find, in: scope, "ignore-case": ignoreCase }: Fields): Fields {
@@ -7,8 +8,7 @@ export function searchOf({ find, in: scope, "ignore-case": ignoreCase }: Fields)
 
 /** Returns the path that lists the matches of a search. */
 export function searchPath(search: Fields, limit: number): string {
-  const text = search.find!.replaceAll("&", "%26").replaceAll("+", "%2B");
   const parameter = search.in === "values" ? "search" : "contains";
   const ignoreCase = search["ignore-case"] === undefined ? "" : "&ignore-case";
-  return `/kv/?list&${parameter}=${text}${ignoreCase}&limit=${limit}`;
+  return `/kv/?list${queryField(parameter, search.find)}${ignoreCase}&limit=${limit}`;
 }

@@ -1,53 +1,132 @@
 /**
- * User of this tab. The token is sent as a header and never as a cookie, so no other site can use
- * it.
+ * Owns the user's state in this tab: the login, everything in the tab's storage, and the entries of its history. State
+ * in memory needs no cleanup, because a page never outlives its user. The token is sent as a header and never as a
+ * cookie, so no other site can use it.
  */
+import { addressOf, goTo, ROOT } from "./address.ts";
 import { createStore } from "./store.ts";
 
-export interface Session {
-  readonly user: string | null;
+interface Login {
+  /** Marks the history entries of this login. It stays the same if the user logs in again after the session ends. */
+  readonly id: string;
+  readonly user: string;
+  /** Null once the member has rejected it. */
   readonly token: string | null;
-  /** True if the member requires a login. */
-  readonly isLoginNeeded: boolean;
 }
 
-const STORED = "cairn-session";
+export interface Session {
+  readonly login: Login | null;
+  /**
+   * Requests are only sent while it is "open". With "needed", the login form replaces the view. With "ended", it is
+   * above the view, and with "renewing", in front of it. A "closed" page is blank, and about to be replaced.
+   */
+  readonly state: "open" | "needed" | "ended" | "renewing" | "closed";
+}
 
-function stored(): Session {
-  const nobody = { user: null, token: null, isLoginNeeded: false };
+/** A proxy may serve several clusters from one origin. */
+const SCOPE = `cairn ${ROOT} `;
+
+/** Returns the stored values whose names begin with a text. */
+export function readUserState<Value>(start: string): Value[] {
   try {
-    return { ...nobody, ...JSON.parse(sessionStorage.getItem(STORED) ?? "{}") };
+    return storageKeys(start).map((key) => JSON.parse(sessionStorage.getItem(key)!));
   } catch {
-    return nobody;
+    return [];
   }
 }
 
-const store = createStore(stored());
-
-export function session(): Session {
-  return store.get();
+/** Stores a value until the logout, or removes it if it is null. Returns false if the storage is full or disabled. */
+export function keepUserState(name: string, value: object | null): boolean {
+  if (session().state === "closed") return false;
+  try {
+    if (value === null) sessionStorage.removeItem(SCOPE + name);
+    else sessionStorage.setItem(SCOPE + name, JSON.stringify(value));
+    return true;
+  } catch {
+    return false;
+  }
 }
 
-function change(next: Session): void {
-  const { user, token } = next;
-  if (token === null) sessionStorage.removeItem(STORED);
-  else sessionStorage.setItem(STORED, JSON.stringify({ user, token }));
-  store.set(next);
+function storageKeys(start: string): string[] {
+  return Object.keys(sessionStorage).filter((key) => key.startsWith(SCOPE + start));
+}
+
+const [stored = null] = readUserState<Login>("login");
+const store = createStore<Session>({
+  login: stored,
+  state: stored?.token === null ? "needed" : "open",
+});
+/** Reaches duplicates of this tab, which have a copy of its storage. */
+let logouts: BroadcastChannel | undefined;
+
+export const { get: session, use: useSession, subscribe: onSessionChange } = store;
+
+function change(login: Login | null, state: Session["state"]): void {
+  if (session().state === "closed") return;
+  keepUserState("login", login);
+  history.replaceState(login?.id ?? null, "");
+  store.set({ login, state });
 }
 
 export function keepLogin(user: string, token: string): void {
-  change({ user, token, isLoginNeeded: false });
+  const { login } = session();
+  const id = login?.user === user ? login.id : crypto.getRandomValues(new Uint32Array(2)).join();
+  if (login === null || login.user === user) change({ id, user, token }, "open");
+  else startOver({ id, user, token });
 }
 
-/** Forgets the user and shows the login. */
-export function askForLogin(): void {
-  if (!session().isLoginNeeded) change({ user: null, token: null, isLoginNeeded: true });
+/** Asks for a login. A view that a user has opened stays, so that no typing is lost. */
+export function endSession(): void {
+  const { login, state } = session();
+  if (state !== "open") return;
+  change(login && { ...login, token: null }, login === null ? "needed" : "ended");
 }
 
-export function useSession(): Session {
-  return store.use();
+/** Moves the login form of an ended session in front of an open dialog, or back. */
+export function setRenewing(isRenewing: boolean): void {
+  const { login, state } = session();
+  if (state === "ended" || state === "renewing") change(login, isRenewing ? "renewing" : "ended");
 }
 
-export function onSessionChange(listener: () => void): void {
-  store.subscribe(listener);
+/** Continues without a login, because authentication is disabled. */
+export function dropLogin(): void {
+  const { login, state } = session();
+  if (login !== null || state !== "open") change(null, "open");
+}
+
+export function logOut(): void {
+  logouts?.postMessage(session().login?.id);
+  startOver(null);
+}
+
+function startOver(next: Login | null): void {
+  for (const key of storageKeys("")) sessionStorage.removeItem(key);
+  keepUserState("login", next);
+  close();
+  location.replace(addressOf(""));
+}
+
+function close(): void {
+  store.set({ login: null, state: "closed" });
+  document.body.replaceChildren();
+  document.title = "cairn";
+}
+
+/** Keeps the browser's history from bringing back anything of another login. It must be called before `followLinks`. */
+export function guardSession(): void {
+  const checkEntry = (): void => {
+    const id = session().login?.id ?? null;
+    if (history.state !== null && history.state !== id) goTo(addressOf(""), true);
+    history.replaceState(id, "");
+  };
+  checkEntry();
+  addEventListener("popstate", checkEntry);
+  // A page in the back/forward cache would miss a logout, so it is emptied, and loaded again if the user returns.
+  addEventListener("pagehide", close);
+  addEventListener(
+    "pageshow",
+    (event) => (event as PageTransitionEvent).persisted && location.reload(),
+  );
+  logouts = new BroadcastChannel(SCOPE);
+  logouts.onmessage = ({ data }) => data === session().login?.id && startOver(null);
 }

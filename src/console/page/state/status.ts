@@ -2,7 +2,7 @@
 import type { MemberStatus } from "../../../api/answers/index.ts";
 import { type Outage, outageOf, unreachableOutage } from "../text/outage.ts";
 import { getJson, Problem, serializableReads } from "./requests.ts";
-import { onSessionChange } from "./session.ts";
+import { dropLogin, onSessionChange, session } from "./session.ts";
 import { createStore } from "./store.ts";
 
 export interface Connection {
@@ -25,15 +25,20 @@ export function pollStatus(): void {
     const own = ++latest;
     const connection = await readConnection();
     if (own !== latest) return;
+    const { status } = connection;
+    if (status !== store.get().status && status?.isRoot && status.user === null) dropLogin();
     serializableReads.set(needsSerializableReads(connection));
     if (JSON.stringify(connection) !== JSON.stringify(store.get())) store.set(connection);
     if (!document.hidden) timer = window.setTimeout(poll, POLL_MS);
   };
   document.addEventListener("visibilitychange", poll);
   onSessionChange(() => {
-    // The previous status has the permissions of another user.
-    store.set({ ...store.get(), state: "connecting" });
-    void poll();
+    const { login, state } = session();
+    // The previous status lacks the permissions of a user who has just logged in.
+    if (state === "open" && login !== null && login.user !== store.get().status?.user) {
+      store.set({ ...store.get(), state: "connecting" });
+    }
+    if (state !== "closed") void poll();
   });
   void poll();
 }
@@ -50,12 +55,21 @@ function needsSerializableReads({ status, state }: Connection): boolean {
 async function readConnection(): Promise<Connection> {
   try {
     const status = await getJson<MemberStatus>("/status", AbortSignal.timeout(TIMEOUT_MS));
-    return { status, state: "connected" };
+    return { status: withKnownCaller(status), state: "connected" };
   } catch (error) {
     // Behind a load balancer, a member of an older release may respond with 404.
     const hasResponded = error instanceof Problem && !error.isPassing;
     return { status: store.get().status, state: hasResponded ? "connected" : "unreachable" };
   }
+}
+
+/** After a session has ended, the views keep their layout until the user has logged in again. */
+function withKnownCaller(status: MemberStatus): MemberStatus {
+  const known = store.get().status;
+  if (status.user !== null || status.isRoot || !known?.user || session().login === null) {
+    return status;
+  }
+  return { ...status, user: known.user, isRoot: known.isRoot, permissions: known.permissions };
 }
 
 export function useConnection(): Connection {
@@ -66,10 +80,4 @@ export function useOutage(): Outage | null {
   const { status, state } = useConnection();
   if (state === "unreachable") return unreachableOutage(status?.name);
   return status === undefined ? null : outageOf(status);
-}
-
-/** Returns whether the user is known to lack the root role. */
-export function useIsRestricted(): boolean {
-  const { status } = useConnection();
-  return status !== undefined && status.user !== null && !status.isRoot;
 }

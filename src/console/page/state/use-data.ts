@@ -1,48 +1,73 @@
-/** Loads data for a view, and loads them again if they change. */
+/** Loads data for a view, keeps them up to date, and knows whether they are. */
 import { useLayoutEffect, useState } from "hono/jsx/dom";
 import { Problem, serializableReads } from "./requests.ts";
 import { useSession } from "./session.ts";
 
+/** An interrupted view continues by itself, but an ended one does not. */
+export type Freshness =
+  | { readonly state: "current" }
+  | { readonly state: "behind" | "interrupted" | "ended"; readonly reason: string };
+
 export interface Loaded<Data> {
-  /** Newest data. While others are loaded, the previous ones stay. */
+  /** Latest data. While others are loaded, the previous ones stay. */
   readonly data: Data | undefined;
+  /** Time at which the data arrived. */
+  readonly loadedMs: number | undefined;
   readonly problem: Problem | undefined;
+  readonly freshness: Freshness;
   readonly isWaiting: boolean;
 }
 
+interface State<Data> extends Partial<Pick<Loaded<Data>, "data" | "loadedMs" | "problem">> {
+  readonly of?: string;
+  readonly isOverdue?: boolean;
+}
+
 const RETRY_MS = 2000;
+const OVERDUE_MS = 10_000;
+
+export function freshnessAfter(problem: Problem): Freshness {
+  if (problem.needsLogin) return { state: "interrupted", reason: "Your session has ended." };
+  return { state: problem.isPassing ? "interrupted" : "ended", reason: problem.message };
+}
 
 /**
- * Calls `load` for each new `name`, which identifies the data, and then each `everyMs` while the
- * tab is visible. Repeats requests that get no answer.
+ * Calls `load` for each new `name`, which identifies the data, for each new `version` of them, and each `everyMs`
+ * while the tab is visible. Repeats requests that get no answer.
  */
 export function useData<Data>(
   name: string,
   load: (signal: AbortSignal) => Promise<Data>,
   everyMs = 0,
+  version: unknown = 0,
 ): Loaded<Data> {
-  const { token } = useSession();
+  const isOpen = useSession().state === "open";
   const isSerializable = serializableReads.use();
-  const [state, setState] = useState<{ of?: string; data?: Data; problem?: Problem }>({});
+  const [state, setState] = useState<State<Data>>({});
   useLayoutEffect(() => {
     const end = new AbortController();
     const { signal } = end;
     let timer = 0;
     const next = (ms: number) => {
+      clearTimeout(timer);
       if (ms > 0 && !signal.aborted) timer = window.setTimeout(run, ms);
     };
     const run = async () => {
       if (document.hidden) return next(everyMs || RETRY_MS);
+      const markOverdue = () => setState((before) => ({ ...before, isOverdue: true }));
+      timer = window.setTimeout(markOverdue, OVERDUE_MS);
       try {
         const data = await load(signal);
-        if (!signal.aborted) setState({ of: name, data });
+        if (!signal.aborted) setState({ of: name, data, loadedMs: Date.now() });
         next(everyMs);
       } catch (error) {
         if (signal.aborted) return;
         const problem = error instanceof Problem ? error : new Problem(-1, String(error));
-        const { isPassing } = problem;
-        setState((before) => ({ of: name, data: isPassing ? before.data : undefined, problem }));
-        next(isPassing ? RETRY_MS : everyMs);
+        const keepsData = freshnessAfter(problem).state === "interrupted";
+        setState(({ of, data, loadedMs }) =>
+          keepsData && of === name ? { of, data, loadedMs, problem } : { of: name, problem },
+        );
+        next(problem.isPassing ? RETRY_MS : everyMs);
       }
     };
     void run();
@@ -50,6 +75,11 @@ export function useData<Data>(
       end.abort();
       clearTimeout(timer);
     };
-  }, [name, token, everyMs, isSerializable]);
-  return { data: state.data, problem: state.problem, isWaiting: state.of !== name };
+  }, [name, version, isOpen, everyMs, isSerializable]);
+  const { data, loadedMs, problem, isOverdue } = state;
+  const unfailed: Freshness = isOverdue
+    ? { state: "behind", reason: "The member is taking long to respond." }
+    : { state: "current" };
+  const freshness = problem === undefined ? unfailed : freshnessAfter(problem);
+  return { data, loadedMs, problem, freshness, isWaiting: state.of !== name };
 }

@@ -18,30 +18,38 @@ export interface Change {
 type RawChange = Omit<Change, "type" | "key"> & { readonly key: JsonBytes };
 
 const RETRY_MS = 2000;
-const COMPACTED = 410;
+
+/** The revision up to which all changes have been received, or "" to begin with the next change. */
+export interface WatchPosition {
+  seen: string;
+}
 
 /**
  * Yields changes that arrived together, "away" while the member does not answer, and "gap" if
- * changes are missing.
+ * changes are missing. It advances the position, so that a later watch can continue there.
  */
 export async function* changesBelow(
   prefix: KeyName,
+  position: WatchPosition,
   signal: AbortSignal,
 ): AsyncGenerator<Change[] | "away" | "gap", void, void> {
-  /** Revision up to which all changes were yielded. */
-  let seen = "";
   while (!signal.aborted) {
     try {
-      for await (const events of eventsOf(`/watch/${prefix}?prefix`, seen, signal)) {
-        seen = events.findLast(({ id }) => id !== undefined)?.id ?? seen;
-        yield events.flatMap((event) => changeOf(event) ?? []);
+      // The changes of a revision are held back until all have arrived, because a retry repeats them.
+      let pending: Event[] = [];
+      for await (const events of eventsOf(`/watch/${prefix}?prefix`, position.seen, signal)) {
+        pending = pending.concat(events);
+        const complete = pending.splice(0, pending.findLastIndex(({ id }) => id !== undefined) + 1);
+        if (complete.length === 0 || signal.aborted) continue;
+        position.seen = complete.at(-1)!.id!;
+        yield complete.flatMap((event) => changeOf(event) ?? []);
       }
     } catch (error) {
       if (signal.aborted) return;
       const problem = error instanceof Problem ? error : null;
-      if (problem?.status === COMPACTED) {
+      if (problem?.isCompacted) {
         // The history since then is gone, so the watch continues from now.
-        seen = "";
+        position.seen = "";
         yield "gap";
         continue;
       }

@@ -9,6 +9,11 @@ const REJECTED = /space|quota|too many requests/;
 
 let writes = 0;
 const told = createStore(0);
+/** The latest write whose outcome is unknown. A repeat gets the same ID, so that it is applied only once. */
+let unconfirmed: { readonly request: string; readonly id: Record<string, string> } | null = null;
+
+/** The prefix that was last deleted on this page, and the last revision in which it had its keys. */
+export const lastDeletion = createStore<{ prefix: KeyName; revision: number } | null>(null);
 
 /** Returns a number that changes with every action of this page that wrote something. */
 export function useWrites(): number {
@@ -31,16 +36,21 @@ async function change(
   options: RequestInit & { readonly headers: Record<string, string> },
 ): Promise<Response> {
   writes++;
+  const request = JSON.stringify([path, options.method, options.headers, String(options.body)]);
+  const id = unconfirmed?.request === request ? unconfirmed.id : writeIdHeader();
   try {
-    return await sendWithTimeout(path, {
+    const response = await sendWithTimeout(path, {
       ...options,
-      headers: { ...options.headers, ...writeIdHeader() },
+      headers: { ...options.headers, ...id },
     });
+    unconfirmed = null;
+    return response;
   } catch (error) {
     const { status, message } = error as Problem;
     const isRejected =
       (status >= 400 && status < 500) || (status === 503 && REJECTED.test(message));
     if (isRejected || (error as Problem).isApplied) throw error;
+    unconfirmed = { request, id };
     throw new Problem(
       0,
       `The write was not confirmed, so it may or may not have been applied. ${message}`,
@@ -56,28 +66,23 @@ export interface Seen {
 }
 
 /**
- * Returns whether this page may offer changes (--console). The member checks the user's
- * permissions.
- */
-export function mayWrite(): boolean {
-  return document.documentElement.dataset.console === "write";
-}
-
-/**
- * Writes a value. `seen` is null for a key that must not exist. An existing key keeps its lease, unless
- * a time to live is given.
+ * Writes a value. `seen` is null for a key that must not exist, and "unreadable" for one that the user may not read,
+ * which rules out a condition. A key that was seen keeps its expiry, unless a time to live is given.
  */
 export async function writeKey(
   name: KeyName,
   value: string | Uint8Array<ArrayBuffer>,
-  seen: Seen | null,
+  seen: Seen | null | "unreadable",
   { ttl }: { readonly ttl?: string } = {},
 ): Promise<void> {
-  const headers: Record<string, string> =
-    seen === null ? { "If-None-Match": "*" } : { "If-Match": String(seen.revision) };
-  const lease = seen?.lease;
-  const leaseQuery = lease === undefined ? "" : `?lease=${lease}`;
-  const query = ttl ? `?ttl=${encodeURIComponent(ttl)}` : leaseQuery;
+  const headers: Record<string, string> = {};
+  let query = ttl ? `?ttl=${encodeURIComponent(ttl)}` : "";
+  if (seen === null) headers["If-None-Match"] = "*";
+  else if (seen !== "unreadable") {
+    headers["If-Match"] = String(seen.revision);
+    // Naming the lease would require permission for all of its keys.
+    if (seen.lease !== undefined) query ||= "?keep-ttl";
+  }
   await change(`/kv/${name}${query}`, { method: "PUT", headers, body: value });
 }
 
@@ -86,9 +91,11 @@ export function deleteKey(name: KeyName, { revision }: Seen): Promise<number> {
   return deleted(`/kv/${name}`, { "If-Match": String(revision) }, revision);
 }
 
-/** Deletes the keys below a prefix, unless one was created after the revision that the user has seen. */
-export function deletePrefix(prefix: KeyName, revision: number): Promise<number> {
-  return deleted(`/kv/${prefix}?prefix&seen=${revision}`, {}, revision);
+/** Deletes the keys below a prefix, unless one was written after the revision that the user has seen. */
+export async function deletePrefix(prefix: KeyName, seen: number): Promise<number> {
+  const revision = await deleted(`/kv/${prefix}?prefix&unchanged=${seen}`, {}, seen);
+  lastDeletion.set({ prefix, revision });
+  return revision;
 }
 
 async function deleted(

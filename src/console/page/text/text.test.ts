@@ -1,6 +1,6 @@
 import { expect, test } from "bun:test";
 import { blockEnds } from "./fold.ts";
-import { agoText, latencyText, quotaText, rounded, spanText } from "./format.ts";
+import { agoText, latencyText, rounded, spanText } from "./format.ts";
 import { hexTable } from "./hex.ts";
 import { withLineEndsOf } from "./line-ends.ts";
 import { pairsOf } from "./pairs.ts";
@@ -36,12 +36,13 @@ test("bytes stand in rows", () => {
 
 test("numbers have no more digits than say something", () => {
   expect([0, 0.042, 1.25, 12.6, 1234.5].map(rounded)).toEqual(["0", "0.04", "1.3", "13", "1,235"]);
-  expect([0.5, 59, 3600, 86_400, 9e5].map(spanText)).toEqual([
+  expect([0.5, 59, 3600, 7199, 86_400, 9e5].map(spanText)).toEqual([
     "0 s",
     "59 s",
     "1 h",
+    "1 h 59 min",
     "1 day",
-    "10 days",
+    "10 days 10 h",
   ]);
   expect(agoText(new Date(0), 180_000)).toBe("3 min ago");
   expect(agoText(new Date(180_000), 0)).toBe("in 3 min");
@@ -54,12 +55,6 @@ test("an edited text keeps its kind of line ends", () => {
     expect(withLineEndsOf(mixed, mixed)).toBeNull();
 });
 
-test("quotas have binary units, and a latency that was not measured has no value", () => {
-  expect([500, 256 * 2 ** 20, 2 ** 31, 8e9].map(quotaText)).toEqual([
-    "500 B",
-    "256 MiB",
-    "2 GiB",
-    "7.5 GiB",
-  ]);
+test("a latency that was not measured has no value", () => {
   expect([0, 0.2].map(latencyText)).toEqual(["\u2013", "0.20 ms"]);
 });

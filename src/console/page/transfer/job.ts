@@ -3,9 +3,9 @@
  * also kept in sessionStorage, so that the page can report an interruption by a reload.
  */
 import type { Store } from "../../../transfer/index.ts";
-import { goTo, ROOT } from "../state/address.ts";
+import { goTo } from "../state/address.ts";
 import type { KeyName } from "../state/key-name.ts";
-import { onSessionChange, session } from "../state/session.ts";
+import { keepUserState, readUserState } from "../state/session.ts";
 import { createStore } from "../state/store.ts";
 import { refreshKeys } from "../state/writes.ts";
 import { memberStore } from "./member-store.ts";
@@ -41,7 +41,6 @@ export interface JobDescription {
 }
 
 export interface Job extends JobDescription, Progress {
-  readonly user: string | null;
   readonly state: "running" | "complete" | "stopped" | "failed";
   readonly error?: string;
 }
@@ -52,35 +51,18 @@ export type Work = (
   report: (progress: Progress) => void,
 ) => Promise<void>;
 
-const STORAGE_KEY = `cairn-job ${ROOT}`;
-
 const current = createStore<Job | null>(interruptedJob());
 let stop = new AbortController();
 
-// A report names keys, which the next user of the tab may not be allowed to see.
-onSessionChange(() => {
-  const { user } = session();
-  if (user !== null && current.get()?.user !== user && !isJobRunning()) dismissJob();
-});
-
 function interruptedJob(): Job | null {
-  try {
-    const job: Job | null = JSON.parse(sessionStorage.getItem(STORAGE_KEY) ?? "null");
-    if (job?.state !== "running") return job;
-    return { ...job, state: "failed", isInDoubt: true, error: "The page was reloaded or closed." };
-  } catch {
-    return null;
-  }
+  const [job = null] = readUserState<Job>("job");
+  if (job?.state !== "running") return job;
+  return { ...job, state: "failed", isInDoubt: true, error: "The page was reloaded or closed." };
 }
 
 function update(job: Job | null): void {
   current.set(job);
-  try {
-    if (job === null || job.state === "complete") sessionStorage.removeItem(STORAGE_KEY);
-    else sessionStorage.setItem(STORAGE_KEY, JSON.stringify(job));
-  } catch {
-    // A full storage must not end the work.
-  }
+  keepUserState("job", job?.state === "complete" ? null : job);
 }
 
 /** Runs the work while its progress is shown, and returns whether it was completed. */
@@ -90,7 +72,7 @@ export async function runJob(description: JobDescription, work: Work): Promise<b
   const { signal } = stop;
   const change = (fields: Partial<Job>): void => update({ ...current.get()!, ...fields });
   const progress = { done: 0, transactions: 0, skipped: [], isInDoubt: false };
-  update({ ...description, ...progress, state: "running", user: session().user });
+  update({ ...description, ...progress, state: "running" });
   try {
     await work(memberStore(signal), signal, change);
     change({ state: "complete" });

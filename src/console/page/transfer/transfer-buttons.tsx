@@ -1,7 +1,7 @@
 import { useState } from "hono/jsx/dom";
 import type { Transfer } from "../../../transfer/index.ts";
 import { bytesOfName, type KeyName } from "../state/key-name.ts";
-import { mayWrite } from "../state/writes.ts";
+import { useMay } from "../state/permissions.ts";
 import { ExportDialog } from "./export-dialog.tsx";
 import { TransferDialog } from "./transfer-dialog.tsx";
 
@@ -22,14 +22,19 @@ export function TransferButtons({ name, isPrefix }: TransferButtonsProps) {
       {label} …
     </button>
   );
+  const may = useMay();
+  const mayRead = may("read", name, isPrefix);
   // Every destination is inside the empty prefix.
-  const isMovable = mayWrite() && name !== "";
+  const mayCopy = mayRead && name !== "" && may("create");
   return (
     <>
-      {isMovable && button("copy", "Copy")}
-      {isMovable && button("move", "Move")}
-      {button("export", "Export")}
-      {mayWrite() && isPrefix && button("import", "Import")}
+      {mayCopy && button("copy", "Copy")}
+      {mayCopy && may("change", name, isPrefix) && button("move", "Move")}
+      {mayRead && button("export", "Export")}
+      {isPrefix &&
+        may("create", name, true) &&
+        may("browse", name, true) &&
+        button("import", "Import")}
       {open === "export" && <ExportDialog from={from} onClose={close} />}
       {open !== null && open !== "export" && (
         <TransferDialog kind={open} from={from} onClose={close} />

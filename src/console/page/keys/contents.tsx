@@ -1,0 +1,109 @@
+/** Lists the children of a prefix with their number of keys and their size. */
+import { useState } from "hono/jsx/dom";
+import { byteSizeText } from "../../../base/byte-size.ts";
+import { KeyLink } from "../parts/key-link.tsx";
+import { Filter, List, PagedList } from "../parts/paged-list.tsx";
+import { permissionText, Reach } from "../parts/reach.tsx";
+import { Share } from "../parts/share.tsx";
+import { type Column, Table } from "../parts/table.tsx";
+import { ROOT } from "../state/address.ts";
+import { type KeyName, nameOfInput } from "../state/key-name.ts";
+import type { TreeEntry, TreePage } from "../state/keys.ts";
+import { useConnection } from "../state/status.ts";
+import { countOf, countText } from "../text/format.ts";
+import { SeparatorChoice } from "./separator-choice.tsx";
+import { useTree } from "./use-tree.ts";
+
+export function Contents({ prefix }: { readonly prefix: KeyName }) {
+  const { status } = useConnection();
+  const [find, setFind] = useState<string | null>(null);
+  const tree = useTree(prefix + nameOfInput(find ?? ""));
+  const isAll = tree.position.showPrevious === null && tree.position.showNext === null;
+  const permissions = prefix === "" ? status?.permissions : undefined;
+  return (
+    <>
+      {permissions !== undefined && (
+        <List
+          noun="permission"
+          rows={permissions}
+          columns={[{ name: "You may", cell: (each) => <Reach permission={each} /> }]}
+          textOf={permissionText}
+          empty="Your roles do not grant access to any key."
+        />
+      )}
+      {(!isAll || find !== null) && <Filter label="Names that begin with" onChange={setFind} />}
+      <PagedList of={tree} noun="key">
+        {(page) =>
+          page.total > 0 ? (
+            <Rows prefix={prefix} page={page} isAll={isAll} />
+          ) : (
+            <Nothing isStore={prefix === "" && !find && status?.user === null} />
+          )
+        }
+      </PagedList>
+    </>
+  );
+}
+
+/** `isStore` is true if the whole store is empty, and anybody may write to it. */
+function Nothing({ isStore }: { readonly isStore: boolean }) {
+  return isStore ? (
+    <p class="empty">
+      There are no keys yet. Write the first one:{" "}
+      <code>curl -X PUT {location.origin + ROOT}/kv/greeting -d hello</code>
+    </p>
+  ) : (
+    <p class="empty">There are no keys here.</p>
+  );
+}
+
+interface RowsProps {
+  readonly prefix: KeyName;
+  readonly page: TreePage;
+  /** Whether the page has all children. */
+  readonly isAll: boolean;
+}
+
+function Rows({ prefix, page: { entries, total, bytes, revision }, isAll }: RowsProps) {
+  const hasSizes = revision !== undefined;
+  const columns: Column<TreeEntry>[] = [
+    {
+      name: "Name",
+      cell: ({ name, isPrefix }) => (
+        <KeyLink name={name} isPrefix={isPrefix} below={name === prefix ? "" : prefix} />
+      ),
+    },
+    ...(entries.some(({ isPrefix }) => isPrefix) ? [KEYS_COLUMN] : []),
+    ...(hasSizes ? sizeColumns(bytes) : []),
+  ];
+  return (
+    <>
+      <div class="bar">
+        <p>
+          {countOf(total, "key")}
+          {hasSizes && isAll && `, ${byteSizeText(bytes)}`}
+        </p>
+        <SeparatorChoice />
+      </div>
+      <Table rows={entries} columns={columns} empty="There are no more keys." />
+    </>
+  );
+}
+
+const KEYS_COLUMN: Column<TreeEntry> = {
+  name: "Keys",
+  isNumber: true,
+  cell: ({ isPrefix, count }) => isPrefix && countText(count!),
+};
+
+function sizeColumns(sum: number): Column<TreeEntry>[] {
+  return [
+    { name: "Size", isNumber: true, cell: ({ bytes = 0 }) => byteSizeText(bytes) },
+    {
+      name: "Share",
+      isWide: true,
+      isMinor: true,
+      cell: ({ bytes = 0 }) => <Share part={bytes} of={sum} />,
+    },
+  ];
+}
