@@ -1,0 +1,116 @@
+// Tests the console's restore of one key, and the views that follow changes.
+
+import { afterAll, beforeAll, expect, test } from "bun:test";
+import { type ConsoleMember, startFilled } from "./member.ts";
+import { describeInBrowser, openTab } from "./suite.ts";
+import { call } from "./users.ts";
+
+describeInBrowser("the console's history", (browser) => {
+  let member: ConsoleMember;
+  beforeAll(async () => {
+    member = await startFilled("--console=write");
+  });
+  afterAll(() => member?.[Symbol.asyncDispose]());
+
+  const put = async (key: string, body: string) =>
+    (await (await fetch(`${member.url}/kv/${key}`, { method: "PUT", body })).json()).revision;
+  const read = async (key: string) =>
+    (await fetch(`${member.url}/kv/${key}`, { headers: { Accept: "application/json" } })).json();
+
+  test("a restore names its revision, and replaces only the one that it has shown", async () => {
+    const good = await put("flag", '{"a":1,"a":2}');
+    const bad = await put("flag", '{"a":1,"a":');
+    await using tab = await openTab(browser(), member.url);
+    const { page, press, see } = tab;
+    await tab.open(`/keys?key=flag&revision=${good}`);
+    await page.locator(".value", { hasText: /"a": 1,\s+"a": 2/ }).waitFor();
+    await tab.open(`/keys?key=flag&revision=${bad}&since=${good}`);
+    await page.locator(".removed", { hasText: '{"a":1,"a":2}' }).waitFor();
+    await press(`Restore revision ${good}`);
+    await see(`which replaces revision ${bad}`);
+    const newer = await put("flag", "newer fix");
+    await press("Restore");
+    await see("Conflict: nothing was changed");
+    expect((await read("flag")).revision).toBe(newer);
+    await press("Show the current state");
+    await page.locator("dialog .removed", { hasText: "newer fix" }).waitFor();
+    await press("Restore");
+    await page.waitForURL("**/keys?key=flag");
+    expect((await read("flag")).value).toBe('{"a":1,"a":2}');
+  });
+
+  test("a restore shows the resulting expiry, can leave it out, and spares locks", async () => {
+    await using tab = await openTab(browser(), member.url);
+    const { page, press, see } = tab;
+    // The test deletes the key while it is shown.
+    tab.allow(404);
+    const restore = async (key: string, revision: number, choose: () => Promise<unknown>) => {
+      await tab.open(`/keys?key=${key}&revision=${revision}`);
+      await press("Restore this value");
+      await choose();
+      await press("Restore");
+      await page.waitForURL(`**/keys?key=${key}`);
+      const { value, lease, expiresAt } = await read(key);
+      return [value, expiresAt ?? lease];
+    };
+    const expiring = await put("token?ttl=1h", "expiring");
+    const { expiresAt } = await read("token");
+    const permanent = await put("token", "permanent");
+    const onlyValue = async () => {
+      await page.getByLabel("Only the value: the key does not expire").check();
+      await tab.checkView("restore");
+    };
+    expect(await restore("token", expiring, onlyValue)).toEqual(["expiring", undefined]);
+    expect(await restore("token", expiring, () => see(/its expiry: the key expires \d/))).toEqual([
+      "expiring",
+      expiresAt,
+    ]);
+    expect(
+      await restore("token", permanent, () => see("its expiry: the key does not expire")),
+    ).toEqual(["permanent", undefined]);
+
+    await call(member.url, "lease/grant", { ID: 0x55, TTL: 3600 });
+    const [leased, lock] = [
+      await put("token?lease=55", "leased"),
+      await put("turn/55?lease=55", ""),
+    ];
+    await call(member.url, "lease/revoke", { ID: 0x55 });
+    expect(await restore("token", leased, () => see("That version has expired"))).toEqual([
+      "leased",
+      undefined,
+    ]);
+    await tab.open(`/keys?key=turn/55&revision=${lock}`);
+    await press("Restore this value");
+    await see("This key is a lock or a registration");
+    expect(await page.locator("dialog .danger").isDisabled()).toBe(true);
+  });
+
+  test("a watch continues after Back, and a gap is a row", async () => {
+    await using tab = await openTab(browser(), member.url);
+    const { page, see, follow } = tab;
+    tab.allow(410);
+    await tab.open("/keys?prefix=feed/&live");
+    await see("Watching");
+    const first = await put("feed/a", "first value");
+    await fetch(`${member.url}/kv/feed/a`, { method: "DELETE" });
+    await page.locator("tr", { hasText: "deleted" }).getByRole("link").click();
+    await page.locator(".value", { hasText: "first value" }).waitFor();
+    await put("feed/b", "while away");
+    await page.goBack();
+    await see("3 of 3 changes");
+    await follow("Leases");
+    await see("Leases and locks");
+    await put("feed/c", "lost");
+    await call(member.url, "kv/compaction", { revision: await put("other", "") });
+    await page.goBack();
+    await see("Changes are missing here");
+    await see("Watching");
+    await put("feed/d", "afterwards");
+    await see("5 of 5 changes");
+    const kinds = await page.locator("td:nth-child(2)").allInnerTexts();
+    expect(kinds).toEqual(["created", "gap", "created", "deleted", "created"]);
+    await tab.checkView("live-gap");
+    await tab.open(`/keys?prefix=feed/&revision=${first}`);
+    await see("The cluster has no archive");
+  });
+});

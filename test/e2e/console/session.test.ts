@@ -1,0 +1,140 @@
+// Tests the end of a session, and what the console offers to a tenant.
+
+import { afterAll, beforeAll, expect, test } from "bun:test";
+import { until } from "../../support/until.ts";
+import { openBrowser } from "./browser.ts";
+import { writeKeys } from "./made-up-store.ts";
+import { type ConsoleMember, startFilled } from "./member.ts";
+import { describeInBrowser, openTab } from "./suite.ts";
+import { addTenant, call, endTokens, limitAccess, tokenOfRoot } from "./users.ts";
+
+describeInBrowser("the console's users", (browser) => {
+  let member: ConsoleMember;
+  beforeAll(async () => {
+    member = await startFilled("--console=write", "--bcrypt-cost=4");
+    await writeKeys(member.url, [["team/notes", "private"]]);
+    // One lease has keys of two teams.
+    await call(member.url, "lease/grant", { ID: 0x77, TTL: 3600 });
+    for (const key of ["team/shared", "other/shared"]) {
+      await fetch(`${member.url}/kv/${key}?lease=77`, { method: "PUT", body: "old" });
+    }
+    await fetch(`${member.url}/locks/team/deploy?ttl=1h`, { method: "POST" });
+    await addTenant(member.url);
+    await limitAccess(member.url);
+  });
+  afterAll(() => member?.[Symbol.asyncDispose]());
+
+  async function openAs(user: string, path: string, from = browser()) {
+    const tab = await openTab(from, member.url);
+    await tab.open(path);
+    await tab.logIn(user, "word");
+    await tab.see("Log out");
+    return tab;
+  }
+  const read = async (key: string) => {
+    const headers = { Accept: "application/json", Authorization: await tokenOfRoot(member.url) };
+    return (await fetch(`${member.url}/kv/${key}`, { headers })).json();
+  };
+
+  test("after a logout, Back shows nothing of the user, even from the browser's cache", async () => {
+    await using caching = await openBrowser(true);
+    await using tab = await openAs("tom", "/keys?key=team/notes", caching);
+    const { page } = tab;
+    await tab.see("private");
+    expect(await page.title()).not.toContain("notes");
+    await page.getByRole("searchbox").fill("shared");
+    await page.waitForURL(/find=shared/);
+    await tab.open("/leases");
+    await tab.press("Log out");
+    await page.locator("input[name=name]:focus").waitFor();
+    expect(await page.locator(".top nav a").count()).toBe(0);
+    const devTools = await page.context().newCDPSession(page);
+    const evaluate = (expression: string) =>
+      devTools.send("Runtime.evaluate", { expression }).then(
+        ({ result }) => result.value,
+        () => undefined,
+      );
+    const depth = await evaluate("navigation.currentEntry.index");
+    for (const back of [1, 2]) {
+      await evaluate("history.back()");
+      const isThere = `navigation.currentEntry.index === ${depth - back}`;
+      await until(() => evaluate(`${isThere} && document.querySelector(".login") !== null`));
+      const shown =
+        "location.href + document.title + document.body.innerText + JSON.stringify(sessionStorage)";
+      expect(await evaluate(shown)).not.toMatch(/notes|shared|private|tom/);
+    }
+  });
+
+  test("an ended session is explained, and loses neither keystrokes nor a dialog", async () => {
+    await using tab = await openAs("tom", "/keys?key=team/notes");
+    const { page, press, see } = tab;
+    await press("Copy …");
+    await page.getByLabel("Destination").fill("team/co");
+    await endTokens(member.url, "tom", "word");
+    await page.locator("dialog", { hasText: "Your session has ended." }).waitFor();
+    await page.keyboard.type("py");
+    await tab.checkView("session-ended");
+    await press("Log in again");
+    await page.locator("dialog .login").waitFor();
+    await tab.logIn("tom", "word");
+    await page.locator(".login").waitFor({ state: "detached" });
+    await press("Preview");
+    await press("Copy 1 key");
+    await see("1 key copied in 1 transaction.");
+    expect((await read("team/copy")).value).toBe("private");
+  });
+
+  test("a tenant starts at her prefixes, and is offered only what she may do", async () => {
+    await using tab = await openAs("tom", "");
+    const { page, press, see, follow } = tab;
+    const offers = async (path: string) => {
+      await tab.open(path);
+      await page.locator("article :is(.pager, .value)").first().waitFor();
+      return page.locator(".actions > *, .tabs[aria-label=Show] a").allInnerTexts();
+    };
+    await see("read and write keys under team/");
+    await see("write keys under inbox/");
+    await tab.checkView("tenant");
+    expect(await offers("/keys")).toEqual(["Contents", "New key", "Import …"]);
+    expect(await offers("/keys?prefix=team/")).toContain("Watch live");
+    await follow("Leases");
+    await see("team/deploy/");
+    await see("1 of 1 lease");
+    await follow("Archive");
+    expect(await page.getByLabel("Prefix").inputValue()).toBe("team/");
+
+    await tab.open("/keys?key=team/shared&edit");
+    await page.locator("textarea:focus").fill("new");
+    await press("Save");
+    await page.locator(".value", { hasText: "new" }).waitFor();
+    expect(await read("team/shared")).toMatchObject({ value: "new", lease: "77" });
+    await tab.open("/keys?prefix=inbox/&new");
+    await page.locator("input[name=name]:focus").fill("inbox/C:\\x64");
+    await see("The key will be named inbox/C:d,");
+    await press("Save");
+    await press("Save anyway");
+    await page.waitForURL("**/keys?prefix=inbox/");
+    expect((await read("inbox/C:d")).version).toBe(1);
+
+    await press("Log out");
+    await tab.logIn("ann", "word");
+    await see("Your keys");
+    await follow("Keys");
+    await page.waitForURL("**/keys?prefix=config/");
+    expect(await offers("/keys?key=config/shop/banner")).toEqual(["Export …"]);
+  });
+
+  test("a watch says that its role was revoked, and catches up when it is granted again", async () => {
+    await using tab = await openAs("tom", "/keys?prefix=team/&live");
+    tab.allow(403);
+    await tab.see("Watching");
+    const token = await tokenOfRoot(member.url);
+    await call(member.url, "auth/user/revoke", { name: "tom", role: "team" }, token);
+    await tab.see("The watch has ended. Your roles do not grant permission");
+    await call(member.url, "kv/put", { key: btoa("team/meanwhile"), value: btoa("missed") }, token);
+    await call(member.url, "auth/user/grant", { user: "tom", role: "team" }, token);
+    await tab.see("missed");
+    await call(member.url, "auth/disable", {}, token);
+    await tab.page.getByText("Log out").waitFor({ state: "detached" });
+  });
+});
