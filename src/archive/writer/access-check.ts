@@ -66,7 +66,9 @@ export class AccessCheck {
     } catch (error) {
       if (!isArchiveError(error)) throw error;
       this.#logger.warn("this member cannot use the archive", { error: error.message });
-      if (error instanceof UnsuitableStore) return "ignores-conditions";
+      if (error instanceof UnsuitableStore) {
+        return archive.conditions.areIgnored ? "ignores-conditions" : "unreadable";
+      }
       return error instanceof MissingKey ? "missing-key" : failure;
     }
   }

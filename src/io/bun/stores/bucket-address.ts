@@ -20,8 +20,7 @@ export interface BucketAddress {
 
 /** Returns null if this is not the address of a bucket, or a message if it is an invalid one. */
 export function parseBucketAddress(address: string): BucketAddress | string | null {
-  // A question mark may also be part of a prefix, unless it is followed by NAME=VALUE.
-  const [, location = address, query = ""] = /^(.*)\?([\w-]+=[^?]*)(?<!\/)$/.exec(address) ?? [];
+  const [location, query] = splitQuery(address);
   const match = /^(s3|gs|azblob):\/\/([A-Za-z0-9][\w.-]{2,221})(?:\/(.*))?$/.exec(location);
   if (match === null) return null;
   const scheme = match[1] as BucketAddress["scheme"];
@@ -45,6 +44,20 @@ export function parseBucketAddress(address: string): BucketAddress | string | nu
   }
   const url = `${scheme}://${bucket}${path && `/${path}`}`;
   return { scheme, url, bucket, prefix: path && `${path}/`, parameters };
+}
+
+/** Returns the address of a bucket with one slash for each run of slashes and backslashes in its prefix. */
+export function cleanedAddress(address: string): string {
+  const [location, query] = splitQuery(address);
+  const [, root, path = ""] = /^((?:s3|gs|azblob):\/\/)(.*)$/.exec(location) ?? [];
+  if (root === undefined) return address;
+  return `${root}${path.replace(/[/\\]+/g, "/")}${query && `?${query}`}`;
+}
+
+/** A question mark may also be part of a prefix, unless it is followed by NAME=VALUE. */
+function splitQuery(address: string): [location: string, query: string] {
+  const [, location = address, query = ""] = /^(.*)\?([\w-]+=[^?]*)(?<!\/)$/.exec(address) ?? [];
+  return [location, query];
 }
 
 /** Parses the URL of a store, whose scheme defaults to HTTPS. Returns a message if it is invalid. */

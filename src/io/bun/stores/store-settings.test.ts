@@ -5,7 +5,7 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { azureSettings } from "./azure/azure-settings.ts";
-import { parseBucketAddress } from "./bucket-address.ts";
+import { cleanedAddress, parseBucketAddress } from "./bucket-address.ts";
 import { openObjectStore } from "./open-object-store.ts";
 import { fetchAwsCredentials } from "./s3/aws-credentials.ts";
 import { readAwsProfile } from "./s3/aws-profile.ts";
@@ -149,4 +149,13 @@ test("an Azure account comes from the address, a variable or a connection string
     staticCredentials: { kind: "key", account: "two", key: "aw==" },
   });
   expect(resolve("?account=one", { AZURE_STORAGE_CONNECTION_STRING })).toContain("two, not one");
+});
+
+test.each([
+  ["s3://bucket/prod//db", "s3://bucket/prod/db"],
+  ["gs://bucket/a\\/b\\c?kms-key=d//e", "gs://bucket/a/b/c?kms-key=d//e"],
+  ["s3://bucket/a//b?c=d/", "s3://bucket/a/b?c=d/"],
+  ["file:///a//b", "file:///a//b"],
+])("%s is cleaned to %s", (address, cleaned) => {
+  expect(cleanedAddress(address)).toBe(cleaned);
 });
