@@ -1,8 +1,12 @@
 import { expect, test } from "bun:test";
 import { EMPTY_BYTES } from "../../base/bytes.ts";
+import { RetryingStore } from "../../io/index.ts";
 import { FaultStore } from "../../io/testing/fault-store.ts";
+import { PagedStore } from "../../io/testing/paged-store.ts";
+import { SimClock } from "../../io/testing/sim-clock.ts";
+import { ArchiveFiles } from "../format/archive-files.ts";
 import { logName, mergedName } from "../format/names.ts";
-import { ArchivedLog } from "../testing/archived-log.ts";
+import { ArchivedLog, TEST_TOOLS } from "../testing/archived-log.ts";
 import { listLogFrom, logAfter } from "./log-files.ts";
 
 const TIMELINE = "0000000000000005-0001";
@@ -20,4 +24,18 @@ test.each([
     10,
   );
   expect([files.map(({ name }) => name), gap]).toEqual([log, null]);
+});
+
+test.each([
+  ["honors", true],
+  ["unsorted", false],
+])("the first listing of a log skips its delete markers (store: %s)", async (kind, skips) => {
+  const inner = new FaultStore();
+  for (let at = 0; at < 20; at++) inner.objects.set(merged(at * 5 + 1, at * 5 + 5), EMPTY_BYTES);
+  inner.objects.set(single(101), EMPTY_BYTES);
+  const [backend, clock] = [new PagedStore(inner, kind, 1000), new SimClock()];
+  const store = new RetryingStore(backend, clock, TEST_TOOLS.random);
+  const { logs } = await listLogFrom(new ArchiveFiles(store, TEST_TOOLS, clock), TIMELINE, 100);
+  expect(logs.map(({ name }) => name)).toEqual([single(101)]);
+  expect(backend.starts[1].includes("/log/")).toBe(skips);
 });
