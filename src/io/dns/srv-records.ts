@@ -2,7 +2,7 @@
  * Looks up DNS SRV records, which list the members of a cluster, for the first start of a member
  * and for etcdctl.
  */
-import { lookupErrorText } from "./network-error.ts";
+import { isNoName, lookupErrorText } from "./network-error.ts";
 
 /**
  * Function of node:dns used here; satisfied by the system's resolver and by one with its own
@@ -17,16 +17,28 @@ export interface SrvTarget {
   readonly port: number;
 }
 
+interface SrvLookupFailure {
+  readonly failure: string;
+  /** Whether records may exist, because no name server has denied that or refused the name. */
+  readonly isTemporary: boolean;
+}
+
 /** Returns the hosts and ports behind a name, in the order of the answer. */
 export async function lookupSrv(
   resolver: SrvResolver,
   name: string,
-): Promise<SrvTarget[] | { readonly failure: string }> {
+): Promise<SrvTarget[] | SrvLookupFailure> {
   try {
     const records = await resolver.resolveSrv(name);
-    return records.map((record) => ({ host: record.name.replace(/\.$/, ""), port: record.port }));
+    const targets = records
+      .map((record) => ({ host: record.name.replace(/\.$/, ""), port: record.port }))
+      // The target "." means that there is no such service (RFC 2782).
+      .filter(({ host }) => host !== "");
+    if (targets.length > 0) return targets;
+    return { failure: `lookup ${name}: no records`, isTemporary: false };
   } catch (error) {
-    return { failure: `lookup ${name}: ${lookupErrorText(error)}` };
+    const isTemporary = !isNoName(error) && (error as NodeJS.ErrnoException).code !== "EREFUSED";
+    return { failure: `lookup ${name}: ${lookupErrorText(error)}`, isTemporary };
   }
 }
 

@@ -1,7 +1,7 @@
 // Tests the discovery through SRV records with a DNS server on loopback.
-import { afterEach, expect, test } from "bun:test";
+import { afterEach, expect, spyOn, test } from "bun:test";
 import { createSocket, type Socket } from "node:dgram";
-import { Resolver } from "node:dns/promises";
+import { hostLookups, Nameservers } from "../../io/dns/index.ts";
 import type { Logger } from "../../io/index.ts";
 import { discoverCluster } from "./discover-srv.ts";
 
@@ -14,14 +14,17 @@ afterEach(() => {
 });
 
 function nameBytes(name: string): Buffer {
-  const labels = name.split(".").map((label) => Buffer.from(label));
+  const labels = name
+    .split(".")
+    .filter(Boolean)
+    .map((label) => Buffer.from(label));
   return Buffer.concat([
     ...labels.flatMap((label) => [Buffer.from([label.length]), label]),
     Buffer.from([0]),
   ]);
 }
 
-/** Encodes the answer to a query. Names without records do not exist. */
+/** Encodes the answer to a query. Names without records do not exist, and the server fails for those with null. */
 function answerTo(question: Buffer, records: Readonly<Record<string, readonly Target[]>>): Buffer {
   const labels: string[] = [];
   let at = 12;
@@ -32,7 +35,7 @@ function answerTo(question: Buffer, records: Readonly<Record<string, readonly Ta
   const targets = records[labels.join(".")];
   const header = Buffer.alloc(12);
   question.copy(header, 0, 0, 2);
-  header.writeUInt16BE(targets === undefined ? 0x8183 : 0x8180, 2);
+  header.writeUInt16BE(targets === undefined ? 0x8183 : targets === null ? 0x8182 : 0x8180, 2);
   header.writeUInt16BE(1, 4);
   header.writeUInt16BE(targets?.length ?? 0, 6);
   const answers = (targets ?? []).map(([port, host]) => {
@@ -52,7 +55,8 @@ function answerTo(question: Buffer, records: Readonly<Record<string, readonly Ta
 async function discover(
   records: Readonly<Record<string, readonly Target[]>>,
   advertisedUrls: string[],
-  extra: { name?: string; serviceSuffix?: string } = {},
+  extra: { name?: string; serviceSuffix?: string; isJoining?: boolean } = {},
+  resolverFile = "",
 ) {
   const socket = createSocket("udp4");
   server = socket;
@@ -60,8 +64,7 @@ async function discover(
     socket.send(answerTo(question, records), from.port, from.address);
   });
   await new Promise<void>((done) => socket.bind(0, "127.0.0.1", done));
-  const resolver = new Resolver({ timeout: 2000, tries: 2 });
-  resolver.setServers([`127.0.0.1:${socket.address().port}`]);
+  const resolver = new Nameservers([`127.0.0.1:${socket.address().port}`], resolverFile);
   const messages: string[] = [];
   const add: Logger["info"] = (message) => messages.push(message);
   const found = await discoverCluster({
@@ -69,6 +72,7 @@ async function discover(
     domain: "example.test",
     serviceSuffix: "",
     advertisedUrls,
+    isJoining: false,
     resolver,
     logger: { debug() {}, info: add, warn: add, error: add },
     ...extra,
@@ -137,4 +141,40 @@ test("discoverCluster refuses its own record under the other scheme", async () =
     "bootstrap at https://127.0.0.1:2380 from DNS for etcd-server-ssl has scheme mismatch with " +
       "expected peer http://127.0.0.1:2380",
   );
+});
+
+const OWN: Target = [2380, "127.0.0.1"];
+const OWN_URL = "http://127.0.0.1:2380";
+
+test.each([
+  [false, ["0=http://late.test:2380", `n1=${OWN_URL}`]],
+  [true, [`n1=${OWN_URL}`]],
+])("a target that does not resolve is kept by a founder (joining: %p)", async (isJoining, all) => {
+  using _ = spyOn(hostLookups, "addressOf").mockImplementation(async (host) => {
+    if (host === "late.test") throw Object.assign(new Error(), { code: "ENOTFOUND" });
+    return host;
+  });
+  const records = { [HTTP]: [OWN, [2380, "late.test"]] };
+  const { found, messages } = await discover(records, [OWN_URL], { isJoining });
+  expect(sorted(found)).toEqual(all);
+  expect(messages.join()).toContain("failed to resolve an SRV target");
+});
+
+test('the target "." is not a member', async () => {
+  const { found } = await discover({ [HTTPS]: [[0, "."]], [HTTP]: [OWN] }, [OWN_URL]);
+  expect(found).toBe(`n1=${OWN_URL}`);
+});
+
+test("a broken search domain does not end the lookup", async () => {
+  const records = { [`${HTTP}.broken.test`]: null, [`${HTTPS}.broken.test`]: null, [HTTP]: [OWN] };
+  const { found } = await discover(records, [OWN_URL], {}, "search broken.test\noptions ndots:5");
+  expect(found).toBe(`n1=${OWN_URL}`);
+});
+
+test("a failed lookup of one service stops only a member that would be alone", async () => {
+  const alone = await discover({ [HTTPS]: null, [HTTP]: [OWN] }, [OWN_URL]);
+  expect(alone.found.failure).toMatch(/^found no other member.*server misbehaving/);
+  server?.close();
+  const { found } = await discover({ [HTTPS]: null, [HTTP]: ALL }, [OWN_URL]);
+  expect(sorted(found)).toHaveLength(3);
 });
