@@ -56,11 +56,12 @@ test("a variable that nobody knows is a mistake, and one that is a flag too", as
 });
 
 test("a service for discovery stands in a section of the file", async () => {
-  const discovery = "discovery-config: { token: t, client: { endpoints: [http://a:1] } }";
+  const discovery = "discovery-config: { token: s3cret, client: { endpoints: [http://a:1] } }";
   const file = fileOf(`data-dir: ${directory}/data\n${discovery}`);
   const { report, problems } = await checkSettings([file], {});
   expect(problems).toEqual([]);
-  expect(report).toContain("discovers the members of a new cluster at http://a:1 with the token t");
+  expect(report).toContain("discovers the members of a new cluster at http://a:1");
+  expect(report).not.toContain("s3cret");
 });
 
 test.each([

@@ -29,10 +29,7 @@ function beginning(config: Config): string {
   const others = members.filter((member) => member !== name);
   if (config["discovery-token"] !== "") {
     const where = config["discovery-endpoints"].join();
-    return (
-      `${name} discovers the members of a new cluster at ${where} ` +
-      `with the token ${config["discovery-token"]}`
-    );
+    return `${name} discovers the members of a new cluster at ${where}`;
   }
   if (config["discovery-srv"] !== "") {
     return `${name} discovers the members through the DNS SRV records of ${config["discovery-srv"]}`;

@@ -4,6 +4,7 @@
  * register form the cluster; any beyond its size are refused. Keys and values are etcd's, so that
  * members of both programs find each other.
  */
+import { posix } from "node:path";
 import { backoffDelayMs } from "../../base/backoff-delay.ts";
 import { rangeOfPrefix, utf8, utf8Text } from "../../base/bytes.ts";
 import type { Client } from "../../client/index.ts";
@@ -19,6 +20,8 @@ export interface RegistryQuestion {
   /** Own entry in the form of --initial-cluster: name=url for each URL. */
   readonly self: string;
   readonly requestTimeoutMs: number;
+  /** Returns why the member must not take a place in a cluster of this size. It is skipped if the member has one. */
+  readonly check: (size: number) => Promise<string | null>;
 }
 
 /** Reason why the member cannot join the cluster. */
@@ -43,10 +46,12 @@ export async function joinRegistry(question: RegistryQuestion): Promise<string> 
   const { logger, memberId, self } = question;
   const key = `${prefixOf(question)}/members/${hexId(memberId)}`;
   const size = await persist(question, "cluster status check", () => clusterSize(question));
-  await persist(question, "cluster status check", async () => {
-    const { members } = await registered(question);
-    if (!members.has(key) && members.size >= size) throw full();
-  });
+  const { members } = await persist(question, "cluster status check", () => registered(question));
+  if (!members.has(key)) {
+    if (members.size >= size) throw full();
+    const problem = await question.check(size);
+    if (problem !== null) throw new DiscoveryFailure(problem);
+  }
   await persist(question, "register member itself", () =>
     question.client.kv.put(
       { key: utf8(key), value: utf8(self) },
@@ -74,8 +79,9 @@ function full(): DiscoveryFailure {
   return new DiscoveryFailure("discovery: cluster is full");
 }
 
+/** Like etcd, it cleans the token as a path. */
 function prefixOf({ token }: RegistryQuestion): string {
-  return `/_etcd/registry/${token}`;
+  return posix.join("/_etcd/registry", token).replace(/\/$/, "");
 }
 
 async function clusterSize(question: RegistryQuestion): Promise<number> {
@@ -98,11 +104,11 @@ async function registered(question: RegistryQuestion): Promise<Found> {
   return { revision: header?.revision ?? 0, members };
 }
 
-function nextChange({ client, token }: RegistryQuestion, revision: number): Promise<void> {
-  const key = utf8(`/_etcd/registry/${token}/members/`);
+function nextChange(question: RegistryQuestion, revision: number): Promise<void> {
+  const key = utf8(`${prefixOf(question)}/members/`);
   return new Promise((resolve) => {
     const request = { ...rangeOfPrefix(key), start_revision: revision };
-    const watch = client.watch.watch(request, {
+    const watch = question.client.watch.watch(request, {
       onResponse: ({ events, canceled }) => {
         if (events.length > 0 || canceled) watch.cancel();
       },

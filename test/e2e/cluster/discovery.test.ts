@@ -1,7 +1,7 @@
 // Members of a new cluster find each other through another cluster, of cairn or of etcd.
 
 import { afterAll, expect } from "bun:test";
-import { mkdtempSync } from "node:fs";
+import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { utf8 } from "../../../src/base/bytes.ts";
@@ -85,3 +85,40 @@ test.concurrent("a member logs in at the registry with an auth token", async () 
   await until(() => member.log().includes("discovery joined cluster successfully"));
   expect(member.log()).not.toContain(token);
 });
+
+test.concurrent(
+  "a member that cannot start takes no place, and a token's slashes are cleaned",
+  async () => {
+    const registry = await startMember({ kind: "cairn" });
+    members.push(registry);
+    const client = clientOf(registry);
+    await client.kv.put({ key: utf8("/_etcd/registry/t1/_config/size"), value: utf8("2") });
+    const used = mkdtempSync(join(tmpdir(), "cairn-discovery-"));
+    const archive = `--archive=file://${used}`;
+    const former = await startMember({ kind: "cairn", flags: [archive] });
+    await former.remove();
+    const https = `--listen-metrics-urls=https://127.0.0.1:${await freePort()}`;
+    for (const [cause, ...flags] of [
+      [
+        "address already in use",
+        `--listen-metrics-urls=http://${registry.endpoint.replace("http://", "")}`,
+      ],
+      ["/missing.crt", https, "--cert-file=/missing.crt", "--key-file=/missing.key"],
+      ["/dev/null/data", "--data-dir=/dev/null/data"],
+      ["when joining existing initial cluster", "--initial-cluster-state=existing"],
+      ["contains the data of a cluster", archive],
+    ]) {
+      const member = await joining("broken", registry, ...flags);
+      expect(await member.exited).toBe(1);
+      expect(member.log().trim().split("\n").at(-1)).toContain(cause);
+    }
+    rmSync(used, { recursive: true });
+    const pair = [
+      await joining("one", registry, "--discovery-token=/t1/"),
+      await joining("two", registry, "--discovery-token=/t1/"),
+    ];
+    await until(() => pair.every((member) => member.log().includes("discovery joined cluster")));
+    client.close();
+  },
+  TEST_MS,
+);
