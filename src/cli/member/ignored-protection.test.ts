@@ -76,6 +76,8 @@ test.each([
   { file: "", env: { ETCD_ARCHIVE: "", ETCD_HOST_WHITELIST: "*", ETCD_DATA_DIR: "data" } },
   { file: "", env: { ETCD_LISTEN_CLIENT_URLS: "http://0.0.0.0:1", ETCD_JOIN_SECRET: "s" } },
   { env: { ETCD_ARCHIVE_PORT: "tcp://10.0.0.1:80", ETCD_ARCHIVE_KEYFILE: "k" } },
+  { env: { ETCD_AUTH: "root:password" } },
+  { file: "auth: true", env: { ETCD_AUTH: "true" } },
   { flags: `${PAIR} --trusted-ca-file=ca` },
   { flags: `${HTTPS} ${PAIR} --auto-tls --client-cert-auth --trusted-ca-file=ca` },
   { flags: `${HTTPS.replace("=", "=http://127.0.0.1:3,")} ${PAIR} --client-cert-auth` },
