@@ -59,3 +59,21 @@ test("a HEAD gets no body, and a stream that was reset adds nothing to the peer'
     "Accept",
   ]);
 });
+
+test("a handler gets the authority as the host, and values without the spaces around them", async () => {
+  const peer = new TestPeer();
+  const info = { peerAddress: "", isTls: false, requests: new ByteBudget().open() };
+  const seen = [];
+  const handler = ({ headers }) => {
+    seen.push([headers.get("host"), headers.get("if-match")]);
+    return sizedResponse("", 200, {});
+  };
+  peer.onNewRequest = ({ stream, head }) => {
+    stream.consumer = new FetchStream(stream, silentLogger);
+    void stream.consumer.serve(head, handler, info);
+  };
+  const fields = [":method", "GET", ":scheme", "http", ":path", "/", ":authority", "member"];
+  for (const id of [1, 3, 5]) peer.open(id, [...fields, "if-match", " \t* "], true);
+  await until(() => seen.length === 3);
+  expect(seen).toEqual(Array(3).fill(["member", "*"]));
+});
