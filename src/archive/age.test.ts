@@ -5,6 +5,7 @@ import { long } from "../../test/support/marks.ts";
 import { EMPTY_BYTES } from "../base/bytes.ts";
 import { RetryingStore, silentLogger } from "../io/index.ts";
 import { PagedStore } from "../io/testing/paged-store.ts";
+import { isTried } from "../io/testing/test-seed.ts";
 import { markCurrent, readCurrent } from "./catalog/current-timeline.ts";
 import { ArchiveFiles } from "./format/archive-files.ts";
 import { digestOf, ObjectKind, sealObject } from "./format/envelope.ts";
@@ -115,12 +116,25 @@ function observe({ store, clock }) {
   return { files: new ArchiveFiles(retrying, TEST_TOOLS, clock), cost };
 }
 
-async function lead({ fixture, epoch }, isAlone, ms) {
-  const member = new ArchivingMember(fixture.log, epoch, { retentionMs: RETENTION_MS });
+async function lead({ fixture, epoch }, isAlone, retentionMs = RETENTION_MS) {
+  const member = new ArchivingMember(fixture.log, epoch, { retentionMs });
   Object.assign(member, { isLeading: true, isAloneInCluster: isAlone });
+  await expectArchivedWrite(fixture, member);
+  return member;
+}
+
+async function expectArchivedWrite(fixture, member) {
   fixture.write(member);
-  await fixture.log.advance(ms);
+  await fixture.log.advance(2000);
   expect([member.archiver.isCaughtUp(), member.archiver.isRestorable()]).toEqual([true, true]);
+}
+
+/** Returns a retention period after which exactly the first base has expired. */
+const withoutFirstBase = ({ hours }) => (hours - 1.5) * HOUR_MS;
+
+/** The archive has one base for each hour, and the latest one. */
+async function removedBases({ fixture, timeline, hours }) {
+  return hours + 1 - (await fixture.store.list(`${timeline}/base/`)).length;
 }
 
 function prune({ fixture: { clock }, files, timeline }, retentionMs = RETENTION_MS) {
@@ -135,9 +149,15 @@ async function makeCopy({ fixture, timeline }) {
 }
 
 const INSTANCE = { id: "operator", host: "operator", isSynced: false };
-const FINDS_LEFTOVERS = "only a complete listing shows orphans, and each manifest has its own time";
+const FINDS_LEFTOVERS = {
+  reason: "only a complete listing shows orphans, and each manifest has its own time",
+  perHour: 1.1,
+};
 
-/** `requests` and `names` say why that cost must grow. `prepare` runs first, and is not counted. */
+/**
+ * `requests` and `names` say why that cost must grow, and by how much at most for each hour of the archive's age.
+ * `prepare` runs first, and is not counted.
+ */
 const OPERATIONS = {
   "a cold start with a takeover": {
     async run({ fixture, timeline }) {
@@ -145,8 +165,15 @@ const OPERATIONS = {
       await fixture.takeOver(timeline);
     },
   },
-  "a single member's start, audit and first pruning": { run: (world) => lead(world, true, 2000) },
-  "a new leader's first upload, audit and pruning": { run: (world) => lead(world, false, 2000) },
+  "a single member's start, audit and first pruning": { run: (world) => lead(world, true) },
+  "a new leader's first upload, audit and pruning": { run: (world) => lead(world, false) },
+  "a start whose first pruning finds an expired base": {
+    requests: { ...FINDS_LEFTOVERS, reason: "any later base may need the log of the expired one" },
+    async run(world) {
+      await lead(world, true, withoutFirstBase(world));
+      expect(await removedBases(world)).toBe(1);
+    },
+  },
   "audits with merging": {
     async run(world) {
       const member = new ArchivingMember(world.fixture.log, world.epoch);
@@ -164,15 +191,15 @@ const OPERATIONS = {
   "a pruning with an expired base": {
     requests: FINDS_LEFTOVERS,
     async run(world) {
-      await prune(world, (world.hours - 1.5) * HOUR_MS);
-      expect((await world.files.listing(world.timeline, "base")).bases).toHaveLength(world.hours);
+      await prune(world, withoutFirstBase(world));
+      expect(await removedBases(world)).toBe(1);
     },
   },
   "the survey of the console, archive list and util restore": {
     run: ({ files }) => surveyArchive(files),
   },
   "the size in the console and in archive list": {
-    requests: "every object is counted",
+    requests: { reason: "every object is counted", perHour: 0.02 },
     run: ({ files, timeline }) => measureTimeline(files, timeline),
   },
   "the doctor": { run: ({ files, timeline }) => latestObjectOf(files, timeline) },
@@ -181,8 +208,11 @@ const OPERATIONS = {
   },
   "a restore of the latest state": { run: ({ fixture }) => fixture.restore({ kind: "newest" }) },
   "the search for the oldest time": {
-    requests: "the manifests of all later bases have to be ruled out",
-    names: "only the replay shows where it ends, so the log is listed from the base onward",
+    requests: { reason: "the manifests of all later bases have to be ruled out", perHour: 1.1 },
+    names: {
+      reason: "only the replay shows where it ends, so the log is listed from the base onward",
+      perHour: 2 * EACH,
+    },
     async run({ fixture, files, timeline, hours }) {
       const moment = { kind: "time", wallMs: fixture.clock.wallMs() - (hours - 0.5) * HOUR_MS };
       const { value } = await findMoment(files, moment, [timeline]).next();
@@ -206,8 +236,11 @@ const OPERATIONS = {
     run: async ({ files, timeline }) => expect(await findCorruption(files, timeline)).toBeNull(),
   },
   "archive verify": {
-    requests: "it reads every object",
-    names: "it compares every log file with the others that hold the same objects",
+    requests: { reason: "it reads every object", perHour: 15 },
+    names: {
+      reason: "it compares every log file with the others that hold the same objects",
+      perHour: 2 * EACH,
+    },
     run: ({ files, timeline }) => verifyTimeline(files, timeline, () => {}),
   },
 };
@@ -221,12 +254,43 @@ async function costOf({ prepare, run }, hours) {
   return cost;
 }
 
+function expectGrowth(growth, slack, allowance, costs) {
+  // A reason that no longer applies would hide a later regression.
+  if (allowance !== undefined) expect(growth, costs).toBeGreaterThan(slack);
+  expect(growth, costs).toBeLessThanOrEqual(slack + (allowance?.perHour ?? 0) * MONTH_HOURS);
+}
+
 for (const [at, [name, operation]] of Object.entries(OPERATIONS).entries()) {
-  (at === 0 ? test : long.test)(`the cost of ${name} does not grow without a reason`, async () => {
+  const declare = isTried(at) ? test : long.test;
+  declare(`the cost of ${name} grows only as far as it has a reason`, async () => {
     const [young, old] = [await costOf(operation, 3), await costOf(operation, MONTH_HOURS)];
     const costs = JSON.stringify({ young, old });
-    expect(old.requests > young.requests + EXTRA_REQUESTS, costs).toBe("requests" in operation);
-    expect(old.names > young.names + 10 * EACH, costs).toBe("names" in operation);
+    expectGrowth(old.requests - young.requests, EXTRA_REQUESTS, operation.requests, costs);
+    expectGrowth(old.names - young.names, 10 * EACH, operation.names, costs);
     expect(old.readsAtOnce, costs).toBeLessThanOrEqual(16);
   });
 }
+
+test.each([
+  ["a single member", true],
+  ["a new leader", false],
+])("%s archives its writes while its first pruning waits for the store", async (_, isAlone) => {
+  const world = { ...(await archiveOfAge(5)), hours: 5 };
+  const { fixture, timeline } = world;
+  const [first] = await fixture.store.list(`${timeline}/base/`);
+  const read = fixture.store.read.bind(fixture.store);
+  const released = Promise.withResolvers();
+  let isWaiting = false;
+  fixture.store.read = async (name) => {
+    isWaiting ||= name === first.name;
+    if (name === first.name) await released.promise;
+    return read(name);
+  };
+  const member = await lead(world, isAlone, withoutFirstBase(world));
+  expect(isWaiting).toBe(true);
+  await expectArchivedWrite(fixture, member);
+  expect(await removedBases(world)).toBe(0);
+  released.resolve();
+  await fixture.log.advance(0);
+  expect(await removedBases(world)).toBe(1);
+});
