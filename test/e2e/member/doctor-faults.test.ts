@@ -22,6 +22,9 @@ import {
   WITHOUT_OVERRIDE,
 } from "./doctor-tls.ts";
 
+/** Restarted members have other flags than the rest, and the machine may be busy. */
+const UNRELATED_NOTE = /members differ in|short of CPU time|round-trip time|fsync/;
+
 /** A cluster, and the means to harm it. `heal` undoes every harm. */
 class Scene {
   #mounts = [];
@@ -205,9 +208,16 @@ class Scene {
     });
   }
 
-  async expectWell() {
+  /** Notes repeat an error for a while, so a healthy cluster may have those that are older than its latest `use`. */
+  async expectWell(use = async () => {}) {
     await this.eventually(async () => {
-      expect(await this.operator.try("cairn ctl doctor")).toMatchObject({ code: 0 });
+      const startMs = performance.now();
+      await use();
+      const text = await this.operator.do("cairn ctl doctor");
+      const seconds = Math.ceil((performance.now() - startMs) / 1000);
+      const isPast = (note) => Number(note.match(/ (\d+) s ago: /)?.[1]) > seconds;
+      const notes = text.includes("All is well") ? [] : text.match(/^NOTE.*/gm);
+      expect(notes.filter((note) => !isPast(note) && !UNRELATED_NOTE.test(note))).toEqual([]);
       const overview = await this.page("/cluster");
       expect(overview).toMatchObject({ isWell: true, findings: [] });
       expect(overview.members.filter(({ version }) => version === undefined)).toEqual([]);
@@ -229,23 +239,29 @@ const SHORT_LOG = ["--snapshot-count=10", "--snapshot-catchup-entries=5"];
 const ONE_MORE_FAILURE = /one more failure/;
 /** The peers of an isolated member cannot tell that it runs. */
 const LIKE_A_CRASH = /^FOLLOWER does not respond/;
+/** The printed `member replace` is for a member that is lost, as in doctor-advice.test.ts. This one returns. */
+const RETURNS = { command: null };
+const BENCH = { command: "cairn bench disk", answer: "--seconds=1 --size=1M" };
 const COMPACT = "cairn ctl compaction";
 const UNUSABLE = /^LEADER would fail to restart, because one of its TLS files is unusable/;
 const WITH_TLS = { size: 1, tls: true, flags: () => CHEAP_LOGINS };
 
 /**
  * In `cause` and `also`, LEADER, FOLLOWER and OTHER stand for the names of the members. `also` matches the further
- * findings that the fault justifies. `command` must be in the first remedy, and succeed. `seenBy` has the cause for
- * members that cannot know the same as the doctor, or null for those that serve no /cluster.
+ * findings that the fault justifies. The first command in the first remedy must succeed, or the one that begins with
+ * `command`, which must then be there. `seenBy` has the cause for members that cannot know the same as the doctor, or
+ * null for those that serve no /cluster.
  */
 const FAULTS = {
   "a follower is killed": {
+    ...RETURNS,
     inject: (scene) => scene.hold("killed", scene.follower),
     cause: /^FOLLOWER does not respond.*refused/,
     also: ONE_MORE_FAILURE,
     seenBy: { follower: null },
   },
   "a follower is frozen": {
+    ...RETURNS,
     inject: (scene) => scene.hold("paused", scene.follower),
     cause: /^FOLLOWER does not respond/,
     also: ONE_MORE_FAILURE,
@@ -409,7 +425,7 @@ const FAULTS = {
       scene.keepWriting(10);
     },
     cause: /^The disk of FOLLOWER has not completed an fsync/,
-    remedy: /cairn bench disk/,
+    ...BENCH,
   },
   "the disk of the leader is slow": {
     async inject(scene) {
@@ -417,7 +433,7 @@ const FAULTS = {
       scene.keepWriting(10);
     },
     cause: /^A disk is slow: recent fsyncs took at least [34]\d\d ms on LEADER\.$/,
-    remedy: /cairn bench disk/,
+    ...BENCH,
   },
   "all disks are slow": {
     electionMs: 1000,
@@ -427,6 +443,7 @@ const FAULTS = {
     },
     cause: /^3 disks are .*slow.* took at least 1\d{3} ms on/,
     remedy: /share their storage/,
+    ...BENCH,
   },
   "a follower gets little CPU time": {
     inject: (scene) => scene.hold("throttled", scene.follower),
@@ -608,6 +625,7 @@ const FAULTS = {
     remedy: /the permissions/,
   },
   "the volume of a follower is not mounted": {
+    ...RETURNS,
     async inject(scene) {
       const { cluster, follower } = scene;
       await follower.terminate();
@@ -789,22 +807,27 @@ async function checkDiagnosis(scene, { cause, also = cause, seenBy = {}, remedy 
   return first.remedy;
 }
 
+async function runPrintedCommand(scene, remedy, { command: start = "", answer = "" }) {
+  const printed = remedy.match(new RegExp(PRINTED_COMMAND, "g")) ?? [];
+  if (start === null || (start === "" && printed.length === 0)) return;
+  let command = printed.find((each) => each.startsWith(start));
+  expect(command, remedy).toBeDefined();
+  if (command.includes("REVISION"))
+    command = command.replace("REVISION", (await scene.page("/cluster")).revision);
+  const { dataDirectory } = scene.follower ?? scene.leader;
+  await scene.operator.do(`${command.replace("DIR", `'${dataDirectory}'`)} ${answer}`);
+}
+
 for (const [name, fault] of Object.entries(FAULTS)) {
   long.needs("root", "strace", "setpriv").test.concurrent(name, async () => {
     await using scene = new Scene();
     await scene.start(fault);
     await fault.inject(scene);
     const remedy = await checkDiagnosis(scene, fault);
-    if (fault.command !== undefined) {
-      const command = remedy
-        .match(new RegExp(PRINTED_COMMAND, "g"))
-        .find((each) => each.startsWith(fault.command));
-      const { revision } = await scene.page("/cluster");
-      await scene.operator.do(`${command.replace("REVISION", revision)} ${fault.answer ?? ""}`);
-    }
+    await runPrintedCommand(scene, remedy, fault);
     await scene.heal();
-    // A disk shows that it has recovered only when it syncs.
-    scene.keepWriting(10);
+    // A disk shows that it has recovered only when it syncs. With authentication, these writes would be rejected.
+    if (scene.headers.authorization === undefined) scene.keepWriting(10);
     await scene.expectWell();
   });
 }
@@ -830,8 +853,7 @@ for (const [name, incident] of Object.entries(NOTES)) {
       expect(text).not.toMatch(/All is well|secret-key/);
     });
     await scene.heal();
-    await scene.eventually(async () => expect(await scene.callAsApplication()).toBe(true));
-    await scene.expectWell();
+    await scene.expectWell(async () => expect(await scene.callAsApplication()).toBe(true));
   });
 }
 

@@ -7,7 +7,7 @@ import { ClusterProcesses, quickCluster } from "../../support/cluster/cluster-pr
 import { WAIT_MS } from "../../support/limits.ts";
 import { runProgram } from "../../support/run-program.ts";
 
-const ROLES = ["ctl", "util", "cert", "archive"].map(
+const ROLES = ["ctl", "util", "cert", "archive", "bench"].map(
   (role) => `${role}) ${cairnCommand(role).map(shellWord).join(" ")} "$@";;`,
 );
 const CAIRN = `cairn() { role=$1; shift; case $role in ${ROLES.join(" ")} esac; }`;
