@@ -40,3 +40,17 @@ test("an expired request is not considered, even if it cannot be rejected", asyn
   clock.advance(1000);
   expect(await watching).toBeNull();
 });
+
+test("a request without an expiry time is rejected, because nobody may be waiting for it", async () => {
+  const [clock, logger, disk] = [new SimClock(), new RecordingLogger(), new MemoryDisk()];
+  disk.makeDirectory("/data/member");
+  disk.open(`/data/member/${RECOVERY_REQUEST}`, { create: true }).close();
+  const node = { leader: () => 1n, raft: { configuration: { voters: [1n] } } };
+  const member = { node, memberId: 1n, options: { clock, logger, disk, dataDirectory: "/data" } };
+  const watching = watchRequests({ member, isStopping: () => logger.lines.length > 0 });
+  clock.advance(1000);
+  await until(() => logger.lines.length > 0);
+  clock.advance(1000);
+  expect(await watching).toBeNull();
+  expect(logger.lines[0].fields).toEqual({ reason: "the request has expired" });
+});
