@@ -62,7 +62,8 @@ memberTest("wrong arguments are rejected", async (kv) => {
   }
   expect(() => kv.history("")).toThrow("a key cannot be empty");
   expect(() => kv.history("a", { at: new Date() })).toThrow(TypeError);
-  await expect(kv.get("a", { at: new Date() })).rejects.toThrow(TypeError);
+  await expect(kv.get("a", { at: new Date() })).rejects.toThrow("kv.revisionAt(date)");
+  expect(() => kv.watch("a", { after: new Date() })).toThrow("kv.revisionAt(date)");
 });
 
 test.each(['{"code":5,"message":"Not Found"}', "404 page not found"])(
