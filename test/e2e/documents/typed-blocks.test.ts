@@ -26,8 +26,8 @@ const CONTEXT = `
   import type { Cluster } from "cairn-kv/testing";
   import * as z from "zod";
   declare const kv: Kv, lock: Lock, cluster: Cluster, request: Request, url: URL, urls: string[];
-  declare const ca: string, cert: string, key: string, user: string, services: Map<string, string>;
-  declare function startServing(): void;
+  declare const ca: string, cert: string, key: string, user: string;
+  declare function showNewCheckout(): void;
   declare function handle(change: Change): Promise<void>;
   declare function schedule(options: { signal: AbortSignal; fencingToken: number }): Promise<void>;`;
 const WORKERS = 'declare module "cloudflare:workers" { export const env: { PASSWORD: string }; }';
