@@ -561,7 +561,7 @@ const TROUBLES: [string, Partial<ClusterFacts>, [check: string, what: RegExp, re
         [
           "space",
           /90%.*\/registry\/events\/ 700 B/,
-          /ctl compaction.*quota set \/registry\/events\/ SIZE/,
+          /ctl compaction 2000000\..*quota set \/registry\/events\/ SIZE/,
         ],
       ],
     ],
@@ -999,6 +999,25 @@ test.each([
   const members = [member(1), witness, member(3, down)];
   const found = findingsOf(CLUSTER_CHECKS, cluster({ members }));
   expect(found.map(({ check }) => check).sort()).toEqual(checks);
+});
+
+test("scarce space is reported once, for the fullest member", () => {
+  const members = [850, 950, 900].map((inUseBytes, i) =>
+    member(i + 1, { report: { ...REPORT, inUseBytes } }),
+  );
+  expect(findingsOf(CLUSTER_CHECKS, cluster({ members })).map(({ what }) => what)).toEqual([
+    "m2 uses 95% of its 1.0 kB space quota. Space is also scarce on m3, m1.",
+  ]);
+});
+
+test("after the loss of one member, the report says whether writes continue", () => {
+  const said = (changes: Partial<ClusterFacts>) =>
+    findingsOf(CLUSTER_CHECKS, cluster({ ...third(down), ...changes })).find(
+      ({ check }) => check === "quorum",
+    ).what;
+  expect(said({})).toEndWith("Until then, the cluster accepts writes.");
+  expect(said({ hasQuorum: undefined })).not.toContain("accepts");
+  expect(said({ alarms: [{ memberID: 1n, alarm: AlarmType.NOSPACE }] })).not.toContain("accepts");
 });
 
 test("a summary says what matters most", () => {

@@ -10,6 +10,15 @@ import { hasPeerFinding } from "./peer-checks.ts";
 import { CHECK_PEER_URLS, hasKnownCause } from "./replication-checks.ts";
 import { RECOVER_QUORUM, recoveryAdvice, survivorOf } from "./self-managed-checks.ts";
 
+const STILL_WRITABLE = " Until then, the cluster accepts writes.";
+
+function acceptsWrites(facts: ClusterFacts): boolean {
+  const isRejecting = reporting(facts).some(
+    ({ report }) => report.failsWrites || report.isDiskFull || report.isMemoryFull,
+  );
+  return facts.hasQuorum === true && facts.alarms?.length === 0 && !isRejecting;
+}
+
 function shortfallText(alive: number, all: number): string {
   return `Only ${alive} of ${all} voting members respond, and a quorum requires ${Math.floor(all / 2) + 1}.`;
 }
@@ -91,7 +100,7 @@ function quorumFindings(facts: ClusterFacts): Finding[] {
   const condition = facts.downIds === undefined ? "if the rest are down, " : "";
   const what =
     `${alive} of ${all} voting members respond: ${condition}one more ` +
-    "failure will cause quorum loss and stop all writes.";
+    `failure will cause quorum loss and stop all writes.${acceptsWrites(facts) ? STILL_WRITABLE : ""}`;
   const remedy = "Bring the missing members back before you stop or restart any other member.";
   return [{ severity: "risk", what, remedy, isSymptom: true }];
 }

@@ -5,7 +5,14 @@ import { isImpaired, quorumSize, voters } from "./connectivity.ts";
 import type { Finding } from "./finding.ts";
 import { type ClusterCheck, nameOf, reporting } from "./member-check.ts";
 import { type DiskReport, type MemberReport, UNKNOWN } from "./member-report.ts";
-import { contentsText, DELETE_KEYS, prefixesText, sizesText, stateRemedy } from "./space-advice.ts";
+import {
+  compactAfterwards,
+  compactionCommand,
+  contentsText,
+  prefixesText,
+  sizesText,
+  stateRemedy,
+} from "./space-advice.ts";
 
 export const FREE_INODES_MIN = 100;
 export const MAKE_ROOM =
@@ -126,8 +133,8 @@ function usageOf(
   if (dataBytes < largestBytes) return { text, remedy: MAKE_ROOM };
   const cleanup =
     space.historyBytes > space.liveBytes
-      ? "Compact the history (cairn ctl compaction REVISION)"
-      : DELETE_KEYS;
+      ? `Compact the history (${compactionCommand(facts)})`
+      : `Delete keys and ${compactAfterwards(facts)}`;
   return {
     text: `${text}${contentsText(report)}${prefixesText(facts)}`,
     remedy: `${stateRemedy(report) ?? cleanup}, enlarge the disk, or remove other files from it.`,

@@ -1,10 +1,21 @@
 /** Describes what fills a member's store, from its account of space. */
 import { byteSizeText } from "../../base/byte-size.ts";
 import type { ClusterFacts } from "./cluster-facts.ts";
+import { reporting } from "./member-check.ts";
 import type { MemberReport } from "./member-report.ts";
 
-export const DELETE_KEYS = "Delete keys and compact (cairn ctl compaction REVISION)";
 const NAMED_PREFIXES = 3;
+
+/** Returns the command that discards all history up to now. */
+export function compactionCommand(facts: ClusterFacts): string {
+  const latest = Math.max(0, ...reporting(facts).map(({ report }) => report.revision ?? 0));
+  return `cairn ctl compaction ${latest || "REVISION"}`;
+}
+
+/** Returns the advice that follows a deletion, which raises the revision. */
+export function compactAfterwards(facts: ClusterFacts): string {
+  return `compact up to the latest revision (currently: ${compactionCommand(facts)})`;
+}
 
 /** Lists the parts that are not empty, the largest first. */
 export function sizesText(parts: readonly (readonly [label: string, bytes: number])[]): string {

@@ -4,11 +4,17 @@ import { byteSizeText } from "../../base/byte-size.ts";
 import { hexId } from "../../base/hex-id.ts";
 import { shellWord } from "../../base/shell-word.ts";
 import type { ClusterFacts } from "./cluster-facts.ts";
-import { type ClusterCheck, each, nameOf, reporting } from "./member-check.ts";
+import { type ClusterCheck, each, nameOf, namesOf, reporting } from "./member-check.ts";
 import { type MemberReport, UNKNOWN } from "./member-report.ts";
 import { lacksRoom } from "./room-checks.ts";
 import { settingOf } from "./settings-checks.ts";
-import { contentsText, DELETE_KEYS, prefixesText, stateRemedy } from "./space-advice.ts";
+import {
+  compactAfterwards,
+  compactionCommand,
+  contentsText,
+  prefixesText,
+  stateRemedy,
+} from "./space-advice.ts";
 
 const SPACE_PART = 0.8;
 /**
@@ -32,6 +38,10 @@ function isSpaceScarce({
   reclaimableBytes = 0,
 }: MemberReport): boolean {
   return quotaBytes > 0 && inUseBytes - reclaimableBytes >= SPACE_PART * quotaBytes;
+}
+
+function usedPart({ inUseBytes, quotaBytes = 0 }: MemberReport): number {
+  return inUseBytes / quotaBytes;
 }
 
 /** etcd's quota counts the size of the file, which the bytes in use do not show. */
@@ -92,8 +102,8 @@ export const alarms: ClusterCheck = {
             ? "Either raise the quota (cairn ctl config set quota-backend-bytes SIZE), or delete keys. " +
               "With --compact-when-full, writes then resume by themselves."
             : "Either raise the quota (cairn ctl config set " +
-              "quota-backend-bytes SIZE), or delete keys and compact (cairn " +
-              "ctl compaction REVISION). Then run: cairn ctl alarm disarm";
+              `quota-backend-bytes SIZE), or delete keys and ${compactAfterwards(facts)}. ` +
+              "Then run: cairn ctl alarm disarm";
         return { severity: "fault", what, remedy };
       }
       const what = `The cluster rejects writes, because the data of ${name} differs from that of the other members.`;
@@ -108,13 +118,18 @@ export const alarms: ClusterCheck = {
 export const space: ClusterCheck = each(
   "space",
   "Is the database well below its space quota?",
-  (report, memberName, facts) => {
+  (report, memberName, facts, { id }) => {
     const { inUseBytes, quotaBytes = 0 } = report;
-    if (!isSpaceScarce(report)) return null;
+    // All members hold the same keys, so only the fullest one is described.
+    const [fullest, ...others] = reporting(facts)
+      .filter((member) => isSpaceScarce(member.report))
+      .sort((a, b) => usedPart(b.report) - usedPart(a.report));
+    if (id !== fullest?.id) return null;
+    const also = others.length === 0 ? "" : ` Space is also scarce on ${namesOf(others)}.`;
     const percent = Math.floor((100 * inUseBytes) / quotaBytes);
     const what =
       `${memberName} uses ${percent}% of its ${byteSizeText(quotaBytes)} space quota.` +
-      `${contentsText(report)}${prefixesText(facts)}`;
+      `${also}${contentsText(report)}${prefixesText(facts)}`;
     const state = stateRemedy(report);
     if (state !== null) return { severity: "risk", what, remedy: `${state}, or ${RAISE_QUOTA}` };
     const first = facts.space?.prefixes[0];
@@ -129,7 +144,7 @@ export const space: ClusterCheck = each(
     const needsNoCompaction = compactsWhenFull(report, facts) || report.space?.historyBytes === 0;
     const cleanup = needsNoCompaction
       ? "Delete unused keys"
-      : "Compact the history: cairn ctl compaction REVISION. Then delete unused keys";
+      : `Compact the history: ${compactionCommand(facts)}. Then delete unused keys`;
     const remedy = `${cleanup}, or ${RAISE_QUOTA}.${limit}`;
     return { severity: "risk", what, remedy };
   },
@@ -177,7 +192,7 @@ export const history: ClusterCheck = each(
     const enable = facts.isOfEtcd
       ? "Start the members with --auto-compaction-mode=periodic --auto-compaction-retention=1h"
       : "Run: cairn ctl config set compact-when-full true";
-    const remedy = `${enable}. To compact only once, run: cairn ctl compaction REVISION`;
+    const remedy = `${enable}. To compact only once, run: ${compactionCommand(facts)}`;
     return { severity: "risk", what, remedy };
   },
 );
@@ -190,7 +205,8 @@ export const memory: ClusterCheck = each(
     const what =
       `${name} has reached its memory limit and rejects all writes.` +
       `${contentsText(report)}${prefixesText(facts)}`;
-    const remedy = `${stateRemedy(report) ?? DELETE_KEYS}, or restart the member with a higher --memory-limit.`;
+    const cleanup = stateRemedy(report) ?? `Delete keys and ${compactAfterwards(facts)}`;
+    const remedy = `${cleanup}, or restart the member with a higher --memory-limit.`;
     return { severity: "fault", what, remedy };
   },
 );
