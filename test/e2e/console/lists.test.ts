@@ -30,6 +30,9 @@ describeInBrowser("the console's lists", (browser) => {
     const { page, open, press, see, at, next } = tab;
     await at("200 of 200 keys");
     await open("/keys?prefix=over/");
+    await at("1–200 of 201 keys");
+    const { y, height } = await page.locator("article .pager").boundingBox();
+    expect(y + height).toBeLessThanOrEqual(page.viewportSize().height + 1);
     await next("1–200 of 201 keys");
     await at("201–201 of 201 keys");
     await page.getByRole("treeitem", { name: "Next" }).click();
@@ -48,6 +51,28 @@ describeInBrowser("the console's lists", (browser) => {
     await at("1–50 of 201 keys");
   });
 
+  test.each([16, 17])("an export of %d keys", async (count) => {
+    const prefix = `export${count}/`;
+    await writeNumbered(member.url, prefix, count);
+    await using tab = await openLists(`/keys?prefix=${prefix}`);
+    await tab.press("Export …");
+    const [file] = await Promise.all([tab.page.waitForEvent("download"), tab.follow("Download")]);
+    const expected = await fetch(`${member.url}/kv/${prefix}?list=export`);
+    expect(await Bun.file(await file.path()).text()).toBe(await expected.text());
+  });
+
+  test("the keys that a deletion names, and that can be compared", async () => {
+    await writeNumbered(member.url, "most/", 20_000);
+    await using tab = await openLists("/keys?prefix=most/&revision=1");
+    await tab.at("1–50 of 20,000 keys");
+    await writeNumbered(member.url, "most/more", 1);
+    await tab.open("/keys?prefix=most/&revision=1");
+    await tab.see(/cannot compare more than 20,000 keys.*undelete --prefix most\/ --at 1/);
+    await tab.open("/keys?prefix=most/100");
+    await tab.press("Delete …");
+    await tab.page.locator("dialog", { hasText: /110 keys.*and more/ }).waitFor();
+  });
+
   test("the revisions of a key that is written meanwhile", async () => {
     const write = (count: number) =>
       writeKeys(
@@ -64,6 +89,12 @@ describeInBrowser("the console's lists", (browser) => {
     await tab.page.locator(".line-of-facts", { hasText: "version 24" }).waitFor();
     await tab.at("21–21 of 21 revisions");
     expect(await tab.page.locator(".time-line li").innerText()).toStartWith("created");
+    tab.allow(500);
+    await tab.page.route(/history/, (route) =>
+      route.fulfill({ status: 500, json: { error: "the history is unreadable" } }),
+    );
+    await tab.press("Previous");
+    await tab.see("the history is unreadable");
   });
 
   test("the changes of a watch", async () => {

@@ -65,6 +65,28 @@ describeInBrowser("the console's users", (browser) => {
     }
   });
 
+  test("consoles below two paths of one origin do not share a login", async () => {
+    const tokens = new Set<string | null>();
+    await using proxy = Bun.serve({
+      hostname: "127.0.0.1",
+      port: 0,
+      fetch({ url, method, headers, body }) {
+        const [, cluster, path] = /^http:\/\/[^/]+\/([^/]+)(.*)/.exec(url);
+        if (cluster === "b") tokens.add(headers.get("Authorization"));
+        return fetch(member.url + path, { method, headers, body, decompress: false });
+      },
+    });
+    await using tab = await openTab(browser(), `${proxy.url}a`);
+    await tab.open("");
+    await tab.logIn("tom", "word");
+    await tab.see("Your keys");
+    await tab.page.goto(`${proxy.url}b/console`);
+    await tab.see("Authentication is enabled.");
+    expect([...tokens]).toEqual([null]);
+    await tab.open("");
+    await tab.see("Your keys");
+  });
+
   test("an ended session is explained, and loses neither keystrokes nor a dialog", async () => {
     await using tab = await openAs("tom", "/keys?key=team/notes");
     const { page, press, see } = tab;

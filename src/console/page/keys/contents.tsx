@@ -32,15 +32,17 @@ export function Contents({ prefix }: { readonly prefix: KeyName }) {
         />
       )}
       {(!isAll || find !== null) && <Filter label="Names that begin with" onChange={setFind} />}
-      <PagedList of={tree} noun="key">
-        {(page) =>
-          page.total > 0 ? (
-            <Rows prefix={prefix} page={page} isAll={isAll} />
-          ) : (
-            <Nothing isStore={prefix === "" && !find && status?.user === null} />
-          )
-        }
-      </PagedList>
+      <section class="content">
+        <PagedList of={tree} noun="key">
+          {(page) =>
+            page.total > 0 ? (
+              <Rows prefix={prefix} page={page} isAll={isAll} />
+            ) : (
+              <Nothing isStore={prefix === "" && !find && status?.user === null} />
+            )
+          }
+        </PagedList>
+      </section>
     </>
   );
 }

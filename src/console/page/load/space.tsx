@@ -59,6 +59,7 @@ function growthColumn(seconds: number): Column<SpaceUse> {
   return {
     name: `Growth in the last ${spanText(seconds)}`,
     isNumber: true,
+    isMinor: true,
     cell: ({ grownBytes = 0 }) => {
       if (grownBytes === 0) return "0";
       return `${grownBytes > 0 ? "+" : "\u2212"}${byteSizeText(Math.abs(grownBytes))}`;

@@ -2,6 +2,7 @@
 
 import type { JsonBytes } from "../../../api/answers/index.ts";
 import { shellWord } from "../../../base/shell-word.ts";
+import { countOf } from "../text/format.ts";
 import { type KeyName, nameOfJson, textOfName } from "./key-name.ts";
 import { getJson, Problem } from "./requests.ts";
 import type { Seen } from "./writes.ts";
@@ -58,7 +59,7 @@ export async function changesSince(
   if (before === null || after === null) {
     throw new Problem(
       -1,
-      `This page cannot compare more than ${KEYS_MAX} keys. ` +
+      `This page cannot compare more than ${countOf(KEYS_MAX, "key")}. ` +
         `To list and restore the deleted keys, run: ${undeleteCommand(prefix, revision)}`,
     );
   }
