@@ -4,6 +4,7 @@ import { callsOf, type OpenKind } from "./open-kinds.ts";
 
 interface Admission {
   refuseOpen(kind: OpenKind, count: number, ownCount: number): EtcdError | null;
+  trackOpen(kind: OpenKind, count: () => number): void;
 }
 
 export class OpenCalls {
@@ -15,6 +16,7 @@ export class OpenCalls {
   constructor(memory: Admission, method: string) {
     this.#memory = memory;
     this.#kind = callsOf(method);
+    memory.trackOpen(this.#kind, () => this.#count);
   }
 
   /** Returns the error for another call of this connection, or null if there is room. */
