@@ -33,7 +33,7 @@ function loseEndpoint(portOf) {
   };
 }
 
-/** `cause` matches the failures that are allowed. Without it, an operation needs its undisturbed result. */
+/** `cause` matches the last line of an allowed failure. Without it, an operation needs its undisturbed result. */
 const CIRCUMSTANCES = {
   namespace: { namespace: "/ns", apply() {} },
   "expired token": {
@@ -80,7 +80,8 @@ const CIRCUMSTANCES = {
   "live restore": {
     prepare: (site) => site.ctl("snapshot", "save", "backup.db"),
     apply: (site) => site.ctl("restore", "--snapshot=backup.db", "--yes", "--keep-leases"),
-    cause: /restored|compacted|lease.*(expired|not found)|session (is )?expired/,
+    // `watch` ends with etcdctl's line, which does not repeat the cause.
+    cause: /restored|compacted|lease.*(expired|not found)|session (is )?expired|watch is canceled/,
   },
 };
 
@@ -116,13 +117,18 @@ async function start(cell, released) {
   if (cell.run.hasEnded) throw new Error("it ended before the circumstance");
 }
 
+/** Earlier lines may be the warnings of retries, which name the circumstance whatever has ended the command. */
+function lastLineOf({ stderr, stdout }) {
+  return (stderr || stdout).trimEnd().split("\n").at(-1);
+}
+
 async function judge(cell, { cause }) {
   const { row, run } = cell;
   await row.finish?.(cell);
   if (!row.neverEnds) await until(() => run.hasEnded);
   if (row.neverEnds ? !run.hasEnded : run.child.exitCode === 0) await row.check?.(cell);
   else if (cause === undefined) throw new Error("it failed");
-  else expect(run.stderr + run.stdout).toMatch(cause);
+  else expect(lastLineOf(run)).toMatch(cause);
   expect(await cell.site.read(cell.neighbor)).toEqual(NEIGHBOR);
   if (!row.isClusterWide) expect(run.stdout + run.stderr).not.toContain("neighbor");
 }
@@ -193,9 +199,16 @@ for (const [name, route] of COLUMNS) {
   long.test(`${name}, ${route}`, () => checkColumn(name, route, rowsOf(name, route)));
 }
 
+/** The seed has a fixed default, so the commit varies the sample too. Outside of a clone, only the seed does. */
+function sampleSeed() {
+  const cmd = ["git", "-C", import.meta.dir, "rev-parse", "HEAD"];
+  const commit = Bun.which("git") === null ? "" : Bun.spawnSync(cmd).stdout;
+  return Bun.hash.crc32(`${testSeed} ${commit}`);
+}
+
 if (!hasLongTests) {
   test(`a sample of the table (CAIRN_SEED=${testSeed})`, async () => {
-    const random = new SeededRandom(testSeed);
+    const random = new SeededRandom(sampleSeed());
     const [name, route] = COLUMNS[random.below(COLUMNS.length)];
     const rows = rowsOf(name, route).filter(({ isAlone }) => !isAlone);
     while (rows.length > SAMPLE_ROWS) rows.splice(random.below(rows.length), 1);
