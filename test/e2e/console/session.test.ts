@@ -146,6 +146,14 @@ describeInBrowser("the console's users", (browser) => {
     expect(await offers("/keys?key=config/shop/banner")).toEqual(["Export …"]);
   });
 
+  test("a tenant is not told to read the archive herself", async () => {
+    const token = await tokenOfRoot(member.url);
+    await call(member.url, "kv/compaction", { revision: 3 }, token);
+    await using tab = await openAs("tom", "/keys?prefix=team/&revision=2");
+    tab.allow(410);
+    await tab.see(/ask a user with the root role.*undelete --prefix team\/ --at 2/);
+  });
+
   test("a watch says that its role was revoked, and catches up when it is granted again", async () => {
     await using tab = await openAs("tom", "/keys?prefix=team/&live");
     tab.allow(403);

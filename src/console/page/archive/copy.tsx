@@ -32,8 +32,14 @@ export function Copy({ archive: { address, timelines }, isWell }: CopyProps) {
       <p>
         <code>{address}</code> {isWell ? "can restore any point in time" : "only lists backups"}{" "}
         from {exactTime(new Date(oldest.time))} to {exactTime(new Date(newest.time))} (revision{" "}
-        {countText(newest.revision)}), and nothing before that. It uses {byteSizeText(bytes)}.
+        {countText(newest.revision)}). It uses {byteSizeText(bytes)}.
       </p>
+      {oldest.revision > 1 && (
+        <p>
+          <strong>Nothing before revision {countText(oldest.revision)} is in this timeline.</strong>{" "}
+          That history has expired, was lost with the archive's files, or was never archived here.
+        </p>
+      )}
       <LastProof timeline={timeline} />
       <Chooser address={address} timeline={timeline.name} oldest={oldest} newest={newest} />
     </>

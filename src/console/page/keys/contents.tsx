@@ -32,17 +32,19 @@ export function Contents({ prefix }: { readonly prefix: KeyName }) {
         />
       )}
       {(!isAll || find !== null) && <Filter label="Names that begin with" onChange={setFind} />}
-      <section class="content">
-        <PagedList of={tree} noun="key">
-          {(page) =>
-            page.total > 0 ? (
-              <Rows prefix={prefix} page={page} isAll={isAll} />
-            ) : (
-              <Nothing isStore={prefix === "" && !find && status?.user === null} />
-            )
-          }
-        </PagedList>
-      </section>
+      {permissions?.some(({ read }) => read) !== false && (
+        <section class="content">
+          <PagedList of={tree} noun="key">
+            {(page) =>
+              page.total > 0 ? (
+                <Rows prefix={prefix} page={page} isAll={isAll} />
+              ) : (
+                <Nothing isStore={prefix === "" && !find && status?.user === null} />
+              )
+            }
+          </PagedList>
+        </section>
+      )}
     </>
   );
 }
