@@ -2,6 +2,7 @@
 //   TMPDIR=/dev/shm bun test/bench/delete-markers.ts [MARKERS]
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { mergedName } from "../../src/archive/format/names.ts";
 import { openStore } from "../e2e/archive/open-store.ts";
 import { createVersionedBucket, startS3 } from "../e2e/archive/s3-server.ts";
 import { cairnCommand } from "../support/cairn-command.ts";
@@ -14,6 +15,7 @@ import {
 } from "../support/server-process.ts";
 
 const MARKERS = Number(process.argv[2] ?? 200_000);
+const OBJECTS_PER_MERGE = 1000;
 const ARCHIVE = "s3://versioned/store";
 const LIMIT_MS = 900_000;
 
@@ -59,10 +61,21 @@ async function addMarkers(folder) {
 try {
   await createVersionedBucket(server, "versioned");
   const first = await start(flags, environment);
-  await fetch(`${url}/kv/greeting`, { method: "PUT", body: "hello" });
+  const put = () => fetch(`${url}/kv/greeting`, { method: "PUT", body: "hello" });
+  const timeline = (await store.list("timelines/"))[0].name.split("/")[1];
+  const bases = () => store.list(`${timeline}/base/`);
+  const mergedCount = MARKERS / OBJECTS_PER_MERGE;
+  // The markers lie before the latest base. A member replaces a base that is missing.
+  for (let count = 0; count <= mergedCount || (await bases()).length === 0; count++) await put();
+  for (const { name } of await bases()) await store.remove(name);
+  while ((await bases()).length === 0) await put();
+  await put();
   await first.stop();
-  const folder = `${(await store.list("timelines/"))[0].name.split("/")[1]}/log/`;
-  await addMarkers(folder);
+  // Each merge that left markers also wrote an object. Only its name matters here.
+  for (let number = 1; number < mergedCount; number++) {
+    await store.create(mergedName(timeline, number, number + 1), new Uint8Array(1));
+  }
+  await addMarkers(`${timeline}/log/`);
   await timed("restore", async () => {
     const cmd = [...cairnCommand("util"), "restore", `--from=${ARCHIVE}`, "--data-dir=restored"];
     const ended = await runProgram({ cmd, cwd: newDirectory(), environment, limitMs: LIMIT_MS });
