@@ -23,7 +23,10 @@ export function statusOf(headers: Headers): EtcdError | null | undefined {
     revision: headers[APPLIED_REVISION_TRAILER],
     succeeded: headers[APPLIED_SUCCEEDED_TRAILER],
   });
-  return applied ?? etcdErrorOf(Number.isInteger(code) ? code : GrpcCode.Unknown, message);
+  const error = applied ?? etcdErrorOf(Number.isInteger(code) ? code : GrpcCode.Unknown, message);
+  const details = headers["grpc-status-details-bin"];
+  const isForeign = applied === null && errorOfMessage(message) === undefined;
+  return isForeign && typeof details === "string" ? Object.assign(error, { details }) : error;
 }
 
 /** The known error with this code and text, or a new one. */

@@ -96,8 +96,17 @@ export class GrpcServer implements CallServer {
     requests: ByteAccount,
     shutdownHooks?: Set<() => void>,
     isVerified?: boolean,
+    localAddress?: string,
   ): GrpcPeer {
-    return new GrpcPeer(name, address, requests, this.#partialBytesMax, shutdownHooks, isVerified);
+    return new GrpcPeer(
+      name,
+      address,
+      requests,
+      this.#partialBytesMax,
+      shutdownHooks,
+      isVerified,
+      localAddress,
+    );
   }
 
   /** Serves a request. `peer` is that of the stream's connection. */

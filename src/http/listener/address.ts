@@ -24,9 +24,17 @@ export function parseListenUrl(url: string): ListenAddress {
 
 /** Returns host:port, [host]:port for IPv6, or "@" for a unix socket. */
 export function peerAddressOf(socket: Socket): string {
-  const { remoteAddress, remotePort } = socket;
-  if (remoteAddress === undefined) return "@";
+  return addressText(socket.remoteAddress, socket.remotePort);
+}
+
+/** Like `peerAddressOf`, for this end of the connection. */
+export function localAddressOf(socket: Socket): string {
+  return addressText(socket.localAddress, socket.localPort);
+}
+
+function addressText(host: string | undefined, port: number | undefined): string {
+  if (host === undefined) return "@";
   // A listener for both families shows IPv4 clients as `::ffff:1.2.3.4`.
-  const address = remoteAddress.replace(/^::ffff:(?=\d+\.)/, "");
-  return address.includes(":") ? `[${address}]:${remotePort}` : `${address}:${remotePort}`;
+  const address = host.replace(/^::ffff:(?=\d+\.)/, "");
+  return address.includes(":") ? `[${address}]:${port}` : `${address}:${port}`;
 }

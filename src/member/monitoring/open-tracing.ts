@@ -2,6 +2,7 @@
 import { BunRandom } from "../../io/bun/index.ts";
 import type { RootLogger } from "../../io/bun/log/index.ts";
 import type { Clock } from "../../io/index.ts";
+import { collectorEndpoint } from "../settings/collector-address.ts";
 import type { Config } from "../settings/flag-table.ts";
 import { Tracing } from "../tracing/index.ts";
 
@@ -22,7 +23,7 @@ export function openTracing(
     clock,
     random: new BunRandom(),
     logger: log.named("tracing"),
-    address: config["distributed-tracing-address"],
+    address: collectorEndpoint(config["distributed-tracing-address"])!,
     samplesPerMillion: config["distributed-tracing-sampling-rate"],
     resource,
   });

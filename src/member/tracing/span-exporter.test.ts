@@ -1,7 +1,10 @@
 import { expect, test } from "bun:test";
+import { GrpcCode } from "../../api/index.ts";
 import { Counter } from "../../base/metrics.ts";
 import { RecordingLogger } from "../../io/testing/recording-logger.ts";
+import { SeededRandom } from "../../io/testing/seeded-random.ts";
 import { SimClock } from "../../io/testing/sim-clock.ts";
+import { ExportError } from "./export-error.ts";
 import { type ExportResponse, type SpanInit, SpanKind } from "./generated/messages.ts";
 import { SpanExporter } from "./span-exporter.ts";
 
@@ -18,17 +21,26 @@ const TAKEN: ExportResponse = { partialSuccess: undefined };
 function setup() {
   const clock = new SimClock();
   const logger = new RecordingLogger();
-  const requests: { bytes: number; answer(response: ExportResponse): void; fail(): void }[] = [];
+  const requests: {
+    bytes: number;
+    answer(response: ExportResponse): void;
+    fail(error?: Error): void;
+  }[] = [];
   const [sent, dropped] = [new Counter(), new Counter()];
   const exporter = new SpanExporter({
     clock,
+    random: new SeededRandom(1),
     logger,
     address: "collector:4317",
     sent,
     dropped,
     send: ({ length }) =>
       new Promise((answer, fail) =>
-        requests.push({ bytes: length, answer, fail: () => fail(new Error("connection refused")) }),
+        requests.push({
+          bytes: length,
+          answer,
+          fail: (error = new Error("connection refused")) => fail(error),
+        }),
       ),
   });
   const add = (count: number) => {
@@ -76,7 +88,7 @@ test("a collector that is down is named once, and what finds no room is dropped 
   expect(logger.lines).toEqual([
     {
       level: "warn",
-      message: "failed to export traces to the collector; dropping them",
+      message: "failed to export traces to the collector",
       fields: { address: "collector:4317", error: "connection refused" },
     },
   ]);
@@ -109,4 +121,45 @@ test("flush waits for what is on its way and sends the rest", async () => {
   requests[1]!.answer(TAKEN);
   await flushed;
   expect(sent.value).toBe(2);
+});
+
+/** A status whose RetryInfo asks for 7 seconds. */
+const WAIT_7S = btoa(
+  "\x1a\x30\x0a\x28type.googleapis.com/google.rpc.RetryInfo\x12\x04\x0a\x02\x08\x07",
+);
+
+test.each([
+  ["Unavailable", undefined, 1000],
+  ["Unavailable", "//8=", 1000],
+  ["Unavailable", WAIT_7S, 7000],
+  ["ResourceExhausted", WAIT_7S, 7000],
+  ["ResourceExhausted", undefined, null],
+  ["InvalidArgument", WAIT_7S, null],
+])("a batch that fails with %s (%p) is retried after %p ms", async (name, details, delayMs) => {
+  const { clock, requests, sent, dropped, add } = setup();
+  add(3);
+  clock.advance(5000);
+  requests[0]!.fail(new ExportError({ code: GrpcCode[name], description: name, details }));
+  await settled();
+  for (const ms of [(delayMs ?? 2) / 2 - 1, (delayMs ?? 60_000) / 2 + 1]) {
+    expect(requests.length).toBe(1);
+    clock.advance(ms);
+    await settled();
+  }
+  requests[1]?.answer(TAKEN);
+  await settled();
+  expect([sent.value, dropped.value]).toEqual(delayMs === null ? [0, 3] : [3, 0]);
+});
+
+test("retries back off, and end within a minute", async () => {
+  const { clock, logger, requests, dropped, add } = setup();
+  add(1);
+  for (let second = 0; second < 66; second++) {
+    clock.advance(1000);
+    await settled();
+    requests.at(-1)?.fail(new ExportError({ code: GrpcCode.Unavailable, description: "busy" }));
+    await settled();
+  }
+  expect(requests.length).toBeWithin(5, 9);
+  expect([dropped.value, clock.pendingCount, logger.lines.length]).toEqual([1, 0, 1]);
 });

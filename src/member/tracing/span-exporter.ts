@@ -1,17 +1,28 @@
 /**
  * Collects finished spans and sends them to a collector, some hundred in one request and one request
- * at a time. Nobody waits for it: what finds no room, or does not arrive within half a minute, is
+ * at a time. Nobody waits for it: what finds no room, or does not arrive within a minute of retries, is
  * dropped and counted.
  */
 import { ProtoWriter } from "../../api/index.ts";
 import type { Counter } from "../../base/metrics.ts";
-import type { Clock, Logger, Timer } from "../../io/index.ts";
+import {
+  Backoff,
+  type Clock,
+  type Logger,
+  pause,
+  type Random,
+  type Timer,
+} from "../../io/index.ts";
+import { ExportError } from "./export-error.ts";
 import { type ExportResponse, encodeScopeSpans, type SpanInit } from "./generated/messages.ts";
 
 /** The numbers of OpenTelemetry's own exporters. */
 const SPANS_MAX = 2048;
 const SPANS_PER_REQUEST = 512;
 const PAUSE_MS = 5000;
+const RETRY_FOR_MS = 60_000;
+const RETRY_MS_MIN = 1000;
+const RETRY_MS_MAX = 30_000;
 /** Keeps a request below the 4 MB that collectors take. */
 const WAITING_BYTES_MAX = 1 << 20;
 
@@ -20,6 +31,7 @@ export type SendSpans = (spans: Uint8Array) => Promise<ExportResponse>;
 
 export interface SpanExporterParts {
   readonly clock: Clock;
+  readonly random: Random;
   readonly logger: Logger;
   /** Names the collector in the log. */
   readonly address: string;
@@ -36,6 +48,8 @@ export class SpanExporter {
   #sending: Promise<void> | null = null;
   /** The last request failed, and the log says so. */
   #isFailing = false;
+  /** Ends the retries when the member stops. */
+  readonly #flushed = new AbortController();
 
   constructor(parts: SpanExporterParts) {
     this.#parts = parts;
@@ -61,6 +75,7 @@ export class SpanExporter {
    * come, and bound its time.
    */
   async flush(): Promise<void> {
+    this.#flushed.abort();
     if (this.#isFailing) return;
     await this.#sending;
     this.#send();
@@ -75,8 +90,7 @@ export class SpanExporter {
     const spans = this.#waiting.finish();
     this.#waiting.reset();
     this.#waitingCount = 0;
-    this.#sending = this.#parts
-      .send(spans)
+    this.#sending = this.#sendWithRetries(spans)
       .then(
         (response) => this.#onAnswer(count, response),
         (error: Error) => this.#onFailure(count, error.message),
@@ -89,6 +103,25 @@ export class SpanExporter {
           this.#timer = clock.setTimer(PAUSE_MS, () => this.#send());
         }
       });
+  }
+
+  async #sendWithRetries(spans: Uint8Array): Promise<ExportResponse> {
+    const { clock, random, send } = this.#parts;
+    const { signal } = this.#flushed;
+    const backoff = new Backoff(RETRY_MS_MIN, random);
+    const untilMs = clock.monotonicMs() + RETRY_FOR_MS;
+    for (;;) {
+      try {
+        return await send(spans);
+      } catch (error) {
+        if (!(error instanceof ExportError) || error.retryMs === null || signal.aborted)
+          throw error;
+        const delayMs = Math.max(error.retryMs, backoff.nextMs(RETRY_MS_MAX));
+        if (clock.monotonicMs() + delayMs > untilMs) throw error;
+        this.#onFailure(0, error.message);
+        await pause(clock, delayMs, signal);
+      }
+    }
   }
 
   #onAnswer(count: number, { partialSuccess }: ExportResponse): void {
@@ -104,11 +137,11 @@ export class SpanExporter {
   }
 
   /** Logs the first failure, and the next one only after a request has succeeded. */
-  #onFailure(count: number, error: string): void {
+  #onFailure(droppedCount: number, error: string): void {
     const { logger, address, dropped } = this.#parts;
-    dropped.increment(count);
+    dropped.increment(droppedCount);
     if (this.#isFailing) return;
     this.#isFailing = true;
-    logger.warn("failed to export traces to the collector; dropping them", { address, error });
+    logger.warn("failed to export traces to the collector", { address, error });
   }
 }

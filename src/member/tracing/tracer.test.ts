@@ -126,3 +126,20 @@ test("times follow the wall clock when it jumps, and not its rounding", () => {
   wallMs += 90_000;
   expect(Math.abs(startAfter(1) - wallMs)).toBeLessThanOrEqual(1);
 });
+
+const longState = (count: number) =>
+  Array.from({ length: count }, (_, at) => `k${at}=${"v".repeat(200)}`).join();
+
+test.each([
+  ["spaces and empty entries", "a=1 ,, 1t@s=x y", "a=1,1t@s=x y"],
+  ["a key in capitals", "a=1,B=2", ""],
+  ["a repeated key", "a=1,a=2", ""],
+  ["an equal sign in a value", "a=1=2", ""],
+  ["33 entries", Array.from({ length: 33 }, (_, at) => `k${at}=v`).join(), ""],
+  ["611 characters", longState(3), longState(3)],
+  ["more than 1,024 characters", longState(9), longState(5)],
+])("a tracestate with %s", (_, given, kept) => {
+  const { tracer, spans } = setup(0);
+  tracer.start(PUT, `00-${TRACE_ID}-${PARENT_ID}-01`, given)!.end(GrpcCode.OK, "");
+  expect(spans[0]!.tracestate).toBe(kept);
+});

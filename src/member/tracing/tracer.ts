@@ -4,11 +4,17 @@
  * share is sampled by the number of their trace.
  */
 
-import { type CallSpan, type CallTracer, GrpcCode } from "../../api/index.ts";
+import {
+  type CallSpan,
+  type CallTracer,
+  GRPC_CODE_NAMES,
+  GrpcCode,
+  type HttpRoute,
+} from "../../api/index.ts";
 import { EMPTY_BYTES, TWO_32 } from "../../base/bytes.ts";
 import type { Clock, Random } from "../../io/index.ts";
 import { type AttributeInit, type SpanInit, SpanKind, StatusCode } from "./generated/messages.ts";
-import { parseTraceparent } from "./trace-context.ts";
+import { parseTraceparent, parseTracestate } from "./trace-context.ts";
 
 const PER_MILLION = 1_000_000;
 const TRACE_ID_BYTES = 16;
@@ -16,8 +22,6 @@ const SPAN_ID_BYTES = 8;
 /** First byte of the half of a trace id that decides whether it is sampled. */
 const DECIDING_BYTE = 8;
 const RANDOM_WORDS = 1024;
-/** Longest trace state: programs that pass it on may cut off longer ones (W3C). */
-const TRACESTATE_CHARACTERS_MAX = 512;
 const MESSAGE_CHARACTERS_MAX = 256;
 const MS_PER_SECOND = 1000;
 const NS_PER_MS = 1_000_000;
@@ -52,6 +56,12 @@ interface Trace {
   readonly offsetMs: number;
 }
 
+/** What a call has requested, and where. */
+interface Call {
+  readonly target: string | HttpRoute;
+  readonly localAddress: string;
+}
+
 export class Tracer implements CallTracer {
   readonly #parts: TracerParts;
   readonly #words = new Uint32Array(RANDOM_WORDS);
@@ -65,19 +75,24 @@ export class Tracer implements CallTracer {
     this.#bound = (parts.samplesPerMillion / PER_MILLION) * TWO_32;
   }
 
-  start(path: string, traceparent: string, tracestate: string): CallSpan | null {
+  start(
+    target: string | HttpRoute,
+    traceparent: string,
+    tracestate: string,
+    localAddress: string = "",
+  ): CallSpan | null {
     const parent = traceparent === "" ? null : parseTraceparent(traceparent);
     if (parent !== null) {
       if (!parent.isSampled) return null;
-      const kept = tracestate.length > TRACESTATE_CHARACTERS_MAX ? "" : tracestate;
-      return this.#open(path, parent.traceId, parent.spanId, kept);
+      const kept = parseTracestate(tracestate);
+      return this.#open({ target, localAddress }, parent.traceId, parent.spanId, kept);
     }
     // Members and clients that sample the same share decide alike, because the id decides.
     const word = this.#randomWord();
     if (word + 1 > this.#bound) return null;
     const traceId = this.newId(TRACE_ID_BYTES);
     new DataView(traceId.buffer).setUint32(DECIDING_BYTE, word);
-    return this.#open(path, traceId, EMPTY_BYTES, "");
+    return this.#open({ target, localAddress }, traceId, EMPTY_BYTES, "");
   }
 
   nowMs(): number {
@@ -95,8 +110,8 @@ export class Tracer implements CallTracer {
     this.#parts.onSpan(span);
   }
 
-  #open(path: string, traceId: Uint8Array, parentId: Uint8Array, tracestate: string): CallSpan {
-    return new TracedCall(this, path, parentId, {
+  #open(call: Call, traceId: Uint8Array, parentId: Uint8Array, tracestate: string): CallSpan {
+    return new TracedCall(this, call, parentId, {
       traceId,
       tracestate,
       offsetMs: this.#wallOffsetMs(),
@@ -122,16 +137,16 @@ export class Tracer implements CallTracer {
 
 class TracedCall implements CallSpan {
   readonly #tracer: Tracer;
-  readonly #path: string;
+  readonly #call: Call;
   /** Empty where the trace begins. */
   readonly #parentId: Uint8Array;
   readonly #trace: Trace;
   readonly #spanId: Uint8Array;
   readonly #startMs: number;
 
-  constructor(tracer: Tracer, path: string, parentId: Uint8Array, trace: Trace) {
+  constructor(tracer: Tracer, call: Call, parentId: Uint8Array, trace: Trace) {
     this.#tracer = tracer;
-    this.#path = path;
+    this.#call = call;
     this.#parentId = parentId;
     this.#trace = trace;
     this.#spanId = tracer.newId(SPAN_ID_BYTES);
@@ -157,18 +172,20 @@ class TracedCall implements CallSpan {
   }
 
   end(code: number, message: string): void {
+    const { target, localAddress } = this.#call;
+    const isGrpc = typeof target === "string";
     const { traceId, tracestate, offsetMs } = this.#trace;
     this.#tracer.finish({
       traceId,
       tracestate,
       spanId: this.#spanId,
       parentId: this.#parentId,
-      name: this.#path.slice(1),
+      name: isGrpc ? target.slice(1) : `${target.method} ${target.route}`,
       kind: SpanKind.SERVER,
       startTime: nanoseconds(this.#startMs + offsetMs),
       endTime: nanoseconds(this.#tracer.nowMs() + offsetMs),
-      attributes: attributesOf(this.#path, code),
-      status: SERVER_FAILURES.has(code)
+      attributes: [...attributesOf(target, code), ...addressAttributes(localAddress)],
+      status: (isGrpc ? SERVER_FAILURES.has(code) : code >= 500)
         ? { code: StatusCode.ERROR, message: message.slice(0, MESSAGE_CHARACTERS_MAX) }
         : undefined,
     });
@@ -182,13 +199,31 @@ function nanoseconds(timeMs: number): bigint {
   return BigInt(seconds) * NS_PER_SECOND + BigInt(rest);
 }
 
-/** Returns the attributes by which dashboards find gRPC calls. */
-function attributesOf(path: string, code: number): AttributeInit[] {
-  const slash = path.lastIndexOf("/");
+/** Returns the attributes of OpenTelemetry's conventions, by which dashboards find calls. */
+function attributesOf(target: string | HttpRoute, code: number): AttributeInit[] {
+  if (typeof target !== "string") {
+    return [
+      { key: "http.request.method", value: { text: target.method } },
+      { key: "http.route", value: { text: target.route } },
+      { key: "http.response.status_code", value: { integer: code } },
+    ];
+  }
+  // gRPC's own names are in capitals, and it spells one of them differently than Go.
+  const name = code === GrpcCode.Canceled ? "Cancelled" : (GRPC_CODE_NAMES[code] ?? "Unknown");
+  const status = name.replace(/([a-z])([A-Z])/g, "$1_$2").toUpperCase();
   return [
-    { key: "rpc.system", value: { text: "grpc" } },
-    { key: "rpc.service", value: { text: path.slice(1, slash) } },
-    { key: "rpc.method", value: { text: path.slice(slash + 1) } },
-    { key: "rpc.grpc.status_code", value: { integer: code } },
+    { key: "rpc.system.name", value: { text: "grpc" } },
+    { key: "rpc.method", value: { text: target.slice(1) } },
+    { key: "rpc.response.status_code", value: { text: status } },
+  ];
+}
+
+/** A unix socket has no such attributes. */
+function addressAttributes(localAddress: string): AttributeInit[] {
+  const [, host, port] = /^\[?(.+?)\]?:(\d+)$/.exec(localAddress) ?? [];
+  if (host === undefined) return [];
+  return [
+    { key: "server.address", value: { text: host } },
+    { key: "server.port", value: { integer: Number(port) } },
   ];
 }

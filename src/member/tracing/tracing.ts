@@ -2,8 +2,9 @@
 import { EtcdError, encoded } from "../../api/index.ts";
 import { concatBytes } from "../../base/bytes.ts";
 import { Counter } from "../../base/metrics.ts";
-import { Client, type ClientMethod } from "../../client/index.ts";
+import { type AttemptFailure, Client, type ClientMethod } from "../../client/index.ts";
 import type { Clock, Logger, Random } from "../../io/index.ts";
+import { ExportError } from "./export-error.ts";
 import {
   decodeExportResponse,
   type ExportRequestInit,
@@ -31,7 +32,7 @@ export interface TracingOptions {
   readonly clock: Clock;
   readonly random: Random;
   readonly logger: Logger;
-  /** Host and port of the collector. */
+  /** Endpoint of the collector. */
   readonly address: string;
   readonly samplesPerMillion: number;
   /** Attributes that name the process, such as service.name. */
@@ -48,14 +49,14 @@ export class Tracing {
 
   constructor(options: TracingOptions) {
     const { clock, random, logger, address, samplesPerMillion } = options;
-    /** Reason why there was no answer. The client's error says only that time is up. */
-    let failure = "";
+    /** The latest failed attempt. The client's error says only that time is up. */
+    let failure: AttemptFailure | undefined;
     this.#clock = clock;
     this.#client = new Client({
       clock,
       endpoints: [address],
-      onAttemptFailed: ({ description }) => {
-        failure = description;
+      onAttemptFailed: (attempt) => {
+        failure = attempt;
       },
     });
     const attributes = [...options.resource].map(([key, text]) => ({ key, value: { text } }));
@@ -68,11 +69,11 @@ export class Tracing {
         const limit = { timeoutMs: SEND_TIMEOUT_MS };
         return await this.#client.callMethod<ExportResponse>(EXPORT, request, limit);
       } catch (error) {
-        throw error instanceof EtcdError ? new Error(failure) : error;
+        throw error instanceof EtcdError && failure ? new ExportError(failure) : error;
       }
     };
     const { sentSpans: sent, droppedSpans: dropped } = this;
-    this.#exporter = new SpanExporter({ clock, logger, address, send, sent, dropped });
+    this.#exporter = new SpanExporter({ clock, random, logger, address, send, sent, dropped });
     this.tracer = new Tracer({
       clock,
       random,

@@ -145,15 +145,16 @@ long.describe("traces", () => {
     "a put says how long its commit and its application took",
     async () => {
       const { address, spans } = await collector();
-      const member = await startTraced("cairn", address, ALL);
+      const member = await startTraced("cairn", `dns:///${address}`, ALL);
       await callsOf(member)("Put", { key: KEY, lease: 5 });
       await member.stop();
       const put = spans.find(({ name }) => name === "etcdserverpb.KV/Put")!;
       expect(put.attributes).toEqual({
-        "rpc.system": "grpc",
-        "rpc.service": "etcdserverpb.KV",
-        "rpc.method": "Put",
-        "rpc.grpc.status_code": 5,
+        "rpc.system.name": "grpc",
+        "rpc.method": "etcdserverpb.KV/Put",
+        "rpc.response.status_code": "NOT_FOUND",
+        "server.address": "127.0.0.1",
+        "server.port": Number(new URL(member.url).port),
       });
       const parts = spans.filter(({ parentId }) => parentId === put.spanId);
       expect(parts.map(({ name, kind }) => [name, kind])).toEqual([
@@ -164,6 +165,24 @@ long.describe("traces", () => {
       const order = [put.startNs, commit.startNs, commit.endNs, apply.startNs, apply.endNs];
       expect([...order, put.endNs]).toEqual([...order, put.endNs].sort((a, b) => Number(a - b)));
       expect(new Set(spans.map(({ traceId }) => traceId)).size).toBe(1);
+    },
+    TEST_MS,
+  );
+
+  test(
+    "a request to the HTTP API has a span that names its route, but not its key",
+    async () => {
+      const { address, spans } = await collector();
+      const member = await startTraced("cairn", address, 0);
+      await fetch(`${member.url}/kv/secret`, { method: "PUT", body: "1", headers: SAMPLED });
+      await fetch(`${member.url}/kv/secret`, { headers: NOT_SAMPLED });
+      await member.stop();
+      expect(spans.map(({ name }) => name)).toEqual(["commit", "apply", "PUT /kv/{name}"]);
+      expect(spans[2]).toMatchObject({
+        parentId: PARENT_ID,
+        traceState: "shop=7",
+        attributes: { "http.route": "/kv/{name}", "http.response.status_code": 200 },
+      });
     },
     TEST_MS,
   );
@@ -181,6 +200,8 @@ long.describe("traces", () => {
         return complaints().length > 0;
       });
       expect(reads).toBeGreaterThan(1);
+      // The first batch is still being retried, so only a full queue drops spans.
+      await Promise.all(Array.from({ length: 2100 }, () => call("Range", { key: KEY })));
       const page = await (await fetch(`${member.url}/metrics`)).text();
       const dropped = /^cairn_tracing_spans_total\{result="dropped"\} (\d+)$/m.exec(page)![1];
       expect(Number(dropped)).toBeGreaterThan(0);

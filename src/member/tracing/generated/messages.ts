@@ -396,3 +396,121 @@ export function encodePartialSuccess(writer: ProtoWriter, message: PartialSucces
   if (message.rejectedSpans !== undefined && message.rejectedSpans !== 0) { writer.varint32(8); writer.int64(message.rejectedSpans); }
   if (message.message !== undefined && message.message.length !== 0) { writer.stringField(18, message.message); }
 }
+
+export interface RpcStatus {
+  details: Detail[];
+}
+export interface RpcStatusInit {
+  details?: readonly (DetailInit)[] | undefined;
+}
+function readRpcStatus(end: number): RpcStatus {
+  const message: RpcStatus = {
+    details: [],
+  };
+  while (reader.position < end) {
+    const tag = reader.tag(end);
+    switch (tag) {
+      case 26: message.details.push(readNested(readDetail, end)); break;
+      default: reader.skip(tag, end);
+    }
+  }
+  return message;
+}
+export function decodeRpcStatus(bytes: Uint8Array, start = 0, end = bytes.length): RpcStatus {
+  reader.reset(bytes, start);
+  return readRpcStatus(end);
+}
+export function encodeRpcStatus(writer: ProtoWriter, message: RpcStatusInit): void {
+  if (message.details !== undefined) for (const item of message.details) { { writer.varint32(26); const at = writer.beginNested(); encodeDetail(writer, item); writer.endNested(at); } }
+}
+
+export interface Detail {
+  typeUrl: string;
+  value: Uint8Array;
+}
+export interface DetailInit {
+  typeUrl?: string | undefined;
+  value?: Uint8Array | undefined;
+}
+function readDetail(end: number): Detail {
+  const message: Detail = {
+    typeUrl: "",
+    value: EMPTY_BYTES,
+  };
+  while (reader.position < end) {
+    const tag = reader.tag(end);
+    switch (tag) {
+      case 10: message.typeUrl = reader.text(end); break;
+      case 18: message.value = reader.byteString(end); break;
+      default: reader.skip(tag, end);
+    }
+  }
+  return message;
+}
+export function decodeDetail(bytes: Uint8Array, start = 0, end = bytes.length): Detail {
+  reader.reset(bytes, start);
+  return readDetail(end);
+}
+export function encodeDetail(writer: ProtoWriter, message: DetailInit): void {
+  if (message.typeUrl !== undefined && message.typeUrl.length !== 0) { writer.stringField(10, message.typeUrl); }
+  if (message.value !== undefined && message.value.length !== 0) { writer.bytesField(18, message.value); }
+}
+
+export interface RetryInfo {
+  retryDelay: Duration | undefined;
+}
+export interface RetryInfoInit {
+  retryDelay?: DurationInit | undefined;
+}
+function readRetryInfo(end: number): RetryInfo {
+  const message: RetryInfo = {
+    retryDelay: undefined,
+  };
+  while (reader.position < end) {
+    const tag = reader.tag(end);
+    switch (tag) {
+      case 10: message.retryDelay = readNested(readDuration, end); break;
+      default: reader.skip(tag, end);
+    }
+  }
+  return message;
+}
+export function decodeRetryInfo(bytes: Uint8Array, start = 0, end = bytes.length): RetryInfo {
+  reader.reset(bytes, start);
+  return readRetryInfo(end);
+}
+export function encodeRetryInfo(writer: ProtoWriter, message: RetryInfoInit): void {
+  if (message.retryDelay !== undefined) { { writer.varint32(10); const at = writer.beginNested(); encodeDuration(writer, message.retryDelay); writer.endNested(at); } }
+}
+
+export interface Duration {
+  seconds: number;
+  nanos: number;
+}
+export interface DurationInit {
+  seconds?: number | undefined;
+  nanos?: number | undefined;
+}
+function readDuration(end: number): Duration {
+  const message: Duration = {
+    seconds: 0,
+    nanos: 0,
+  };
+  while (reader.position < end) {
+    const tag = reader.tag(end);
+    switch (tag) {
+      case 8: message.seconds = reader.int64(end); break;
+      case 16: message.nanos = reader.int64(end); break;
+      default: reader.skip(tag, end);
+    }
+  }
+  return message;
+}
+export function decodeDuration(bytes: Uint8Array, start = 0, end = bytes.length): Duration {
+  reader.reset(bytes, start);
+  return readDuration(end);
+}
+export function encodeDuration(writer: ProtoWriter, message: DurationInit): void {
+  if (message.seconds !== undefined && message.seconds !== 0) { writer.varint32(8); writer.int64(message.seconds); }
+  if (message.nanos !== undefined && message.nanos !== 0) { writer.varint32(16); writer.int64(message.nanos); }
+}
