@@ -23,8 +23,8 @@ const { test } = long;
 const RANGE = "/etcdserverpb.KV/Range";
 const MEBI = 1024 * 1024;
 const BUDGET_BYTES = 16 * MEBI;
-/** More than the kernel keeps for a reader that does not read. */
-const PAGE_BYTES = 8 * MEBI;
+/** More than half of the budget, even without the part that the kernel keeps for a reader that does not read. */
+const PAGE_BYTES = 14 * MEBI;
 const LIST = new Uint8Array(MEBI);
 const cleanups: (() => unknown)[] = [];
 afterEach(async () => {
