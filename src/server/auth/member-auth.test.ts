@@ -125,6 +125,16 @@ describe("while authentication is on", () => {
     expect(world.member.state.auth.user("root")?.passwordHash.length).toBe(trusts ? 0 : undefined);
   });
 
+  test.each([false, true])("root loses its password only with certificates (%p)", (trusts) => {
+    const world = new AuthWorld({ auth: { ...TEST_AUTH, trustsCertificateNames: trusts } }).start();
+    world.call((call) => world.auth.userAdd({ name: "root", password: "secret" }, call));
+    const { error } = world.call((call) =>
+      world.auth.userChangePassword({ name: "root", password: "" }, call),
+    );
+    expect(error?.message).toEqual(trusts ? undefined : expect.stringContaining("root is empty"));
+    expect(world.member.state.auth.user("root").passwordHash.length === 0).toBe(trusts);
+  });
+
   test("only root changes users, and root cannot be taken away", () => {
     const world = secured();
     const { auth } = world.member.services;
