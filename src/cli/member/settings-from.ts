@@ -1,16 +1,11 @@
 /** Reads the settings of a member that runs inside another program, and so ignores the environment. */
-import {
-  ConfigProblem,
-  defaultHost,
-  type MadeConfig,
-  makeConfig,
-} from "../../member/settings/index.ts";
+import { ConfigProblem, type MadeConfig } from "../../member/settings/index.ts";
 import { parseArguments } from "./parse-arguments.ts";
-import { settingsOf } from "./settings-of.ts";
+import { configOf, settingsOf } from "./settings-of.ts";
 
 export async function settingsFrom(args: readonly string[]): Promise<MadeConfig | ConfigProblem> {
   const line = parseArguments(args);
   if (line instanceof ConfigProblem) return line;
   const given = await settingsOf(line, {});
-  return given instanceof ConfigProblem ? given : makeConfig(given, defaultHost);
+  return given instanceof ConfigProblem ? given : configOf(given);
 }

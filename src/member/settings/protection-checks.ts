@@ -2,6 +2,7 @@
  * Rejects settings that request a protection which the member would not have. Only the outcome counts, because many
  * working configurations repeat a setting in a place where it is ignored.
  */
+import { parseInitialCluster } from "../../state/cluster/index.ts";
 import { ConfigProblem } from "./config-problem.ts";
 import type { Config } from "./flag-table.ts";
 import type { GivenFlags } from "./given-flags.ts";
@@ -10,11 +11,14 @@ import { isSecureUrl } from "./urls.ts";
 type Name = keyof Config;
 type Side = "client" | "peer";
 
+/** Returns whether a directory contains the log of a member. */
+export type HasLog = (directory: string) => boolean;
+
 interface Protection {
   /** Any of these settings provides the protection. */
   readonly names: readonly Name[];
   /** Returns false if the setting would make no difference even in the right place. */
-  readonly matters?: (config: Config, name: Name) => boolean;
+  readonly matters?: (config: Config, name: Name, hasLog: HasLog) => boolean;
   /** Returns whether a value turns the protection on. The default is `isOn`. */
   readonly isOn?: (value: string) => boolean;
 }
@@ -54,28 +58,64 @@ const PROTECTIONS: readonly Protection[] = [
   { names: ["archive-sync"], matters: hasArchive },
   { names: ["archive-key-file", "archive-key-command"], matters: hasArchive },
   { names: ["join-secret", "join-secret-file"], matters: isSelfManaged },
-  { names: ["forbid-bootstrap"], matters: isSelfManaged },
+  {
+    names: ["forbid-bootstrap"],
+    matters: withoutData((config) => isSelfManaged(config) || bootstraps(config)),
+  },
+  { names: ["await-restore"], matters: withoutData(bootstraps) },
+  {
+    names: ["initial-cluster-state"],
+    matters: withoutData(bootstraps),
+    isOn: (state) => state === "existing",
+  },
+  {
+    names: ["archive-takeover"],
+    matters: withoutData(takesOver),
+    isOn: (value) => value !== "" && !isOn(value),
+  },
   { names: ["audit-log"] },
 ];
 
-export function protectionProblem(config: Config, given: GivenFlags): ConfigProblem | null {
+export function protectionProblem(
+  config: Config,
+  given: GivenFlags,
+  hasLog: HasLog,
+): ConfigProblem | null {
   const message =
-    unreadProblem(config, given) ??
+    unreadProblem(config, given, hasLog) ??
     unenforcedProblem(config, "client") ??
     unenforcedProblem(config, "peer");
   return message === null ? null : new ConfigProblem("verify", message);
 }
 
 /** Finds a protection that is requested only where it is ignored. */
-function unreadProblem(config: Config, { unread }: GivenFlags): string | null {
+function unreadProblem(config: Config, { unread }: GivenFlags, hasLog: HasLog): string | null {
   for (const { name, value, place, remedy } of unread) {
     const protection = PROTECTIONS.find(({ names }) => names.includes(name as Name));
-    if (protection === undefined || protection.matters?.(config, name as Name) === false) continue;
+    if (protection === undefined) continue;
     const turnsOn = protection.isOn ?? isOn;
     if (!turnsOn(value) || protection.names.some((each) => turnsOn(String(config[each])))) continue;
+    if (protection.matters?.(config, name as Name, hasLog) === false) continue;
     return `${place} is ignored, so the member would lack that protection; ${remedy}, or remove it`;
   }
   return null;
+}
+
+/** Limits a protection to members without data, because it does not affect a restart. */
+function withoutData(isHarmful: (config: Config) => boolean): NonNullable<Protection["matters"]> {
+  return (config, _name, hasLog) =>
+    isHarmful(config) && (config["in-memory"] || !hasLog(config["wal-dir"]));
+}
+
+/** Returns whether an empty member begins an empty cluster, without looking for data in peers or an archive. */
+function bootstraps(config: Config): boolean {
+  return config["initial-cluster-state"] === "new" && !isSelfManaged(config) && !hasArchive(config);
+}
+
+/** Returns whether an empty member takes over the cluster that it finds in its archive. */
+function takesOver(config: Config): boolean {
+  if (config["initial-cluster-state"] !== "new" || isSelfManaged(config)) return false;
+  return hasArchive(config) && parseInitialCluster(config["initial-cluster"]).size === 1;
 }
 
 /** Finds a check of certificates that is configured, but that no listener would make. */
