@@ -67,8 +67,8 @@ The file must be UTF-8, and follows etcd's format:
 
 - Durations are integers in nanoseconds, and a list of URLs is a single comma-separated string. Unlike etcd, cairn also accepts a value as
   you would write it on the command line, such as \`corrupt-check-time: 1h\` or \`auto-compaction-retention: 1\`, and a YAML list of URLs.
-- Durations can also use days and weeks, as in \`30d\`. Always write a unit for cairn's own durations and sizes. A bare number that is too
-  small to be intended is rejected.
+- Durations can also use days and weeks, as in \`30d\`. Always write a unit. A bare number that is too small is rejected for cairn's own
+  settings, but not for etcd's.
 - TLS settings belong in the sections \`client-transport-security\` and \`peer-transport-security\`. Their keys have no \`peer-\` prefix.
   Socket and discovery settings belong in \`socket-options\` and \`discovery-config\`.
 - \`allowed-cn\` and \`allowed-hostname\` work in both TLS sections. Both keys take a list. Each item is one name, even if it contains commas.

@@ -1,6 +1,7 @@
 import { expect, test } from "bun:test";
 import { makeConfig } from "./config.ts";
 import { FLAGS } from "./flag-table.ts";
+import { readValue } from "./flag-values.ts";
 import { noGivenFlags } from "./given-flags.ts";
 
 /** Returns the value of the setting, or the error that stops the start. */
@@ -36,4 +37,9 @@ test("every duration and size of cairn's own has a rule", () => {
     ({ name, kind }) => !/add a unit/.test(startWith(name, kind === "size" ? "60" : "60ns")),
   );
   expect(accepted).toEqual([]);
+});
+
+test("a flag or variable without a unit gets the same advice", () => {
+  const { failure } = readValue(FLAGS.get("archive-retention"), "30");
+  expect(failure).toBe("parse error: add a unit, as in 30d");
 });
