@@ -25,3 +25,16 @@ test.each([
   expect(result).toMatchObject({ code, stderr: expect.stringMatching(text) });
   expect(moves).toEqual(expected);
 });
+
+test("move-leader names the member that did not take over", async () => {
+  const member = await FakeMember.start((name, _request, call) => {
+    if (name === "MoveLeader") call.finish(4, "context deadline exceeded");
+    else call.answer({ header: { member_id: 1n }, leader: 1n });
+  });
+  const { code, stderr } = await runOurs({ args: ["move-leader", "2b"] }, member.endpoint);
+  await member.stop();
+  expect([code, stderr]).toEqual([
+    1,
+    expect.stringMatching(/member 2b did not take over.*\nError/),
+  ]);
+});

@@ -2,7 +2,9 @@
  * `move-leader`: hands leadership to another member. Only the leader accepts the request, so the
  * command finds it first.
  */
+import { EtcdError, errLeaderTransferTimeout, GrpcCode } from "../../api/index.ts";
 import { badArguments, type Command, parseUint64 } from "../args/index.ts";
+import { warn } from "../output/index.ts";
 import type { ControlContext } from "./context.ts";
 import { complain, onlyWith } from "./endpoint-commands.ts";
 import { type Session, withSession } from "./session.ts";
@@ -17,16 +19,27 @@ export const moveLeaderCommand: Command<ControlContext> = {
     if ("failure" in target) return badArguments(target.failure);
     await withSession(context, flags, async (session) => {
       const { endpoint, leader } = await leaderEndpoint(session);
+      const [from, to] = [leader, target.value].map((id) => id.toString(16));
       const response = await onlyWith(session, endpoint, (client) =>
         client.maintenance.moveLeader({ targetID: target.value }, session.bounded),
-      );
-      const [from, to] = [leader, target.value].map((id) => id.toString(16));
+      ).catch((error: unknown) => {
+        const advice = 'check with "endpoint health --cluster" that it is running';
+        if (isTimeout(error)) warn(context.io, `member ${to} did not take over in time; ${advice}`);
+        throw error;
+      });
       const text = `Leadership transferred from ${from} to ${to}\n`;
       const type = "MoveLeaderResponse";
       context.io.stdout.write(session.printer.result({ type, response, text, fields: null }));
     });
   },
 };
+
+function isTimeout(error: unknown): boolean {
+  if (!(error instanceof EtcdError)) return false;
+  return (
+    error.code === GrpcCode.DeadlineExceeded || error.message === errLeaderTransferTimeout.message
+  );
+}
 
 /** Passes over the endpoints that fail, because a leader is often moved while another member is down. */
 async function leaderEndpoint(session: Session): Promise<{ endpoint: string; leader: bigint }> {
