@@ -144,8 +144,8 @@ needs("etcd").describe("etcdutl", () => {
     await restore(file("missing.db"));
     await restore(file("raw.db"));
     await restore(file("changed.db"));
-    await restore(file("whole.db"), "--bump-revision", "5");
-    await restore(file("whole.db"), "--mark-compacted");
+    await restore(file("whole.db"), "--bump-revision", "5", "--mark-compacted=false");
+    await restore(file("whole.db"), "--bump-revision", "0", "--mark-compacted");
     await restore(file("whole.db"), "--name", "other");
     await restore(file("whole.db"), "--initial-cluster", "default=ftp://a:1");
     await restore(file("whole.db"), "--initial-advertise-peer-urls", "http://a:1/path");
