@@ -1,11 +1,11 @@
 /**
- * Runs the steps of a start that need neither the network nor the data directory, for `cairn config check`. They are
+ * Runs the steps of a start that need no network and change no data, for `cairn config check`. They are
  * the start's own functions, except that files are not created, but only checked for whether they could be.
  */
 import { accessSync, constants, existsSync, opendirSync, statSync } from "node:fs";
 import { dirname, resolve, sep } from "node:path";
 import { fileErrorText } from "../base/file-error-text.ts";
-import { BunClock, directoryOfUrl, findDirectory } from "../io/bun/index.ts";
+import { BunClock, BunDisk, directoryOfUrl, findDirectory } from "../io/bun/index.ts";
 import { createLogger, isLogFile, type RootLogger } from "../io/bun/log/index.ts";
 import type { MemberOptions } from "../server/index.ts";
 import { parseInitialCluster } from "../state/cluster/index.ts";
@@ -16,6 +16,7 @@ import { hasLog, initialPeerProblem } from "./cluster/initial-cluster.ts";
 import { discoveryTls } from "./cluster/prepare-cluster.ts";
 import { prepareTls } from "./network/prepare-tls.ts";
 import { memberOptions } from "./options-of-config.ts";
+import { forgottenForceProblem } from "./recovery/forgotten-force.ts";
 import { joinSecrets } from "./self-managed/join-secrets.ts";
 import { overlapProblem } from "./settings/bind-check.ts";
 import { ConfigProblem } from "./settings/config-problem.ts";
@@ -27,6 +28,7 @@ type Check = (config: Config, log: RootLogger) => Promise<string | undefined> | 
 const CHECKS: readonly Check[] = [
   logOutputProblem,
   clusterProblem,
+  forceProblem,
   (config) => overlapProblem(config)?.message,
   socketProblem,
   certificateProblem,
@@ -78,6 +80,12 @@ function joinProblem(config: Config): string | undefined {
   if (config["self-managed"] || config.archive !== "") return undefined;
   if (parseInitialCluster(config["initial-cluster"]).size > 1) return undefined;
   return "cannot fetch cluster info from peer urls: --initial-cluster names no other member";
+}
+
+function forceProblem(config: Config): string | undefined {
+  if (!config["force-new-cluster"]) return undefined;
+  const [dataDirectory, walDirectory] = [config["data-dir"], config["wal-dir"]];
+  return forgottenForceProblem({ disk: new BunDisk(), dataDirectory, walDirectory });
 }
 
 function certificateProblem(config: Config, log: RootLogger): string | undefined {

@@ -23,6 +23,9 @@ function beginning(config: Config): string {
     const who = isEtcd
       ? "takes over an existing etcd data directory"
       : "restarts from its existing data";
+    if (config["force-new-cluster"]) {
+      return `${name} ${who}, and removes all other members because of --force-new-cluster`;
+    }
     return `${name} ${who}; the settings for bootstrapping a new cluster are ignored`;
   }
   const members = [...parseInitialCluster(config["initial-cluster"]).keys()];
