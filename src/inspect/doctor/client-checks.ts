@@ -28,14 +28,14 @@ function expiryFindings(lists: readonly ClientsReport[]): Finding[] {
   return [{ severity: "risk", what, remedy }];
 }
 
-/** This is a note, because a site may trust two CAs permanently. */
+/** This is a note, because a site may trust two CAs permanently. During a replacement, it precedes an outage. */
 function authorityFindings(lists: readonly ClientsReport[]): Finding[] {
   if (lists.every(({ count }) => count === 0)) return [];
   const what = `These connected clients do not use the last CA in --trusted-ca-file: ${clientsText(lists)}.`;
   const remedy =
     "If you are replacing the CA, reissue their certificates and restart them before the members get " +
     "theirs, as docs/guides/certificates.md describes.";
-  return [{ severity: "note", what, remedy }];
+  return [{ severity: "note", what, remedy, mayBeFault: true }];
 }
 
 function clientsText(lists: readonly ClientsReport[]): string {
