@@ -144,7 +144,14 @@ long.needs("etcd").describe("standard input of etcdctl", () => {
         ["", ""],
         ["", "\r\n"],
         ["a", ""],
-        ...samples(fc.tuple(textOf(LETTERS), inputEnd), 15),
+        // Unlike etcdctl, cairn drops a byte order mark at the start.
+        ...samples(
+          fc.tuple(
+            textOf(LETTERS).filter((text) => !text.startsWith("\ufeff")),
+            inputEnd,
+          ),
+          15,
+        ),
       ];
       for (const [i, [first, end]] of cases.entries()) {
         for (const [verb, password] of Object.entries({ add: first, passwd: first + first })) {

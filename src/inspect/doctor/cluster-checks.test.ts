@@ -1178,7 +1178,11 @@ test.each([
   [{ clients: [INGRESS], count: 21 }, [/ingress.* and others\.$/]],
 ])("the clients of an earlier CA are a note (%#)", (clientsOfEarlierCa, notes) => {
   expect(diagnose(cluster(report({ clientsOfEarlierCa })))).toMatchObject(
-    notes.map((what) => ({ severity: "note", what: expect.stringMatching(what) })),
+    notes.map((what) => ({
+      severity: "note",
+      what: expect.stringMatching(what),
+      mayBeFault: true,
+    })),
   );
 });
 
