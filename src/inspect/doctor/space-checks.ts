@@ -40,8 +40,8 @@ function isSpaceScarce({
   return quotaBytes > 0 && inUseBytes - reclaimableBytes >= SPACE_PART * quotaBytes;
 }
 
-function usedPart({ inUseBytes, quotaBytes = 0 }: MemberReport): number {
-  return inUseBytes / quotaBytes;
+function usedPercent({ inUseBytes, quotaBytes = 0 }: MemberReport): number {
+  return Math.floor((100 * inUseBytes) / quotaBytes);
 }
 
 /** etcd's quota counts the size of the file, which the bytes in use do not show. */
@@ -119,16 +119,17 @@ export const space: ClusterCheck = each(
   "space",
   "Is the database well below its space quota?",
   (report, memberName, facts, { id }) => {
-    const { inUseBytes, quotaBytes = 0 } = report;
+    const { quotaBytes = 0 } = report;
     // All members hold the same keys, so only the fullest one is described.
     const [fullest, ...others] = reporting(facts)
       .filter((member) => isSpaceScarce(member.report))
-      .sort((a, b) => usedPart(b.report) - usedPart(a.report));
+      .sort(
+        (a, b) => usedPercent(b.report) - usedPercent(a.report) || a.name.localeCompare(b.name),
+      );
     if (id !== fullest?.id) return null;
     const also = others.length === 0 ? "" : ` Space is also scarce on ${namesOf(others)}.`;
-    const percent = Math.floor((100 * inUseBytes) / quotaBytes);
     const what =
-      `${memberName} uses ${percent}% of its ${byteSizeText(quotaBytes)} space quota.` +
+      `${memberName} uses ${usedPercent(report)}% of its ${byteSizeText(quotaBytes)} space quota.` +
       `${also}${contentsText(report)}${prefixesText(facts)}`;
     const state = stateRemedy(report);
     if (state !== null) return { severity: "risk", what, remedy: `${state}, or ${RAISE_QUOTA}` };

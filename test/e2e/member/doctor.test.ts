@@ -67,7 +67,7 @@ long.test.concurrent(
       /^members: m3 does not respond/,
       /^quorum: 2 of 3 voting members respond/,
       /^alarms: .* m3 has exceeded its space quota/,
-      /^space: m1 uses 8\d% .*: \/registry\/events\/ 3\.\d MB/,
+      /^space: m[12] uses 8\d% .*also scarce on m[12]\..*: \/registry\/events\/ 3\.\d MB/,
       /^settings: m1 .*power failure/,
     ]) {
       expect(texts).toContainEqual(expect.stringMatching(text));
@@ -76,7 +76,7 @@ long.test.concurrent(
     // The overview waits only briefly for each peer, so on a busy machine it may lack m2 at first.
     await until(async () => {
       overview = await (await fetch(`http://${first!.endpoint}/cluster`)).json();
-      return overview.findings.some(({ text }) => text.startsWith("m2 uses"));
+      return overview.findings.some(({ text }) => text.includes("also scarce on"));
     });
     const { isWell, findings: seen } = overview;
     expect(isWell).toBe(false);
