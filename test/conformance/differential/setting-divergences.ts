@@ -77,11 +77,25 @@ export const settingDivergences: readonly Divergence[] = [
     cairn: "Apply only to [`cairn ctl`](../guides/tools.md) and the archive",
   },
   {
+    id: "unresolved-srv-target",
+    section: "settings",
+    topic: "A target of `--discovery-srv` that does not resolve",
+    etcd: "Is skipped, which can found two clusters",
+    cairn: "Is a member of a new cluster, so remove stale records",
+  },
+  {
     id: "insecure-discovery-with-a-ca",
     section: "settings",
     topic: "`gateway --insecure-discovery` with `--trusted-ca-file`",
     etcd: "Does not verify the discovered members",
     cairn: "Verifies them",
+  },
+  {
+    id: "child-spans",
+    section: "settings",
+    topic: "Child spans in traces",
+    etcd: "`range`, `put`, `txn` and others, with keys",
+    cairn: "`commit`, `apply` and `read index`, without keys",
   },
   {
     id: "otlp-headers",
