@@ -12,15 +12,18 @@ export interface CleanedLocation {
 }
 
 export class ListingCheck {
-  /** Whether a listing has shown an object. A directory keeps every name, so it needs no test. */
-  hasPassed: boolean;
   readonly #store: ObjectStore;
   readonly #cleaned: CleanedLocation | null;
+  #wasListed = false;
 
   constructor(store: ObjectStore, cleaned: CleanedLocation | null = null) {
     this.#store = store;
     this.#cleaned = cleaned;
-    this.hasPassed = store.url.startsWith("file:");
+  }
+
+  /** Whether a listing has shown an object. A directory keeps every name, so it needs no test. */
+  get hasPassed(): boolean {
+    return this.#wasListed || this.#store.url.startsWith("file:");
   }
 
   /** Throws UnsuitableStore unless listings show this object, which must exist. */
@@ -32,7 +35,7 @@ export class ListingCheck {
         `${cause}, so its data could not be found again. ${await this.#advice(name)}`,
       );
     }
-    this.hasPassed = true;
+    this.#wasListed = true;
   }
 
   async #advice(name: string): Promise<string> {
