@@ -153,9 +153,9 @@ test("every read reveals a key to a user who may read it", async () => {
 test("no request reveals the keys on either side of a readable range to a user who may write them", async () => {
   const trial = await new Trial().start();
   await trial.grant(WRITE, "shared/", "shared0");
-  await trial.grant(READ, KEYS[1].key, KEYS[2].key);
+  await trial.grant(READ, KEYS[1].key, KEYS[3].key);
   for (const request of KEY_REQUESTS) {
-    for (const target of [ALL_KEYS, KEYS[2], KEYS[3]]) await trial.send(request, target);
+    for (const target of [ALL_KEYS, KEYS[0], KEYS[3]]) await trial.send(request, target);
   }
 });
 
