@@ -60,6 +60,9 @@ memberTest("wrong arguments are rejected", async (kv) => {
   for (const date of [Date.now(), "2026-01-01", new Date(Number.NaN), undefined]) {
     await expect(kv.revisionAt(date)).rejects.toThrow("a valid Date");
   }
+  for (const name of ["after", "since", "reverse", "prefix", "limt"]) {
+    expect(() => kv.history("a", { [name]: 1 })).toThrow(`no option "${name}"`);
+  }
   expect(() => kv.history("")).toThrow("a key cannot be empty");
   expect(() => kv.history("a", { at: new Date() })).toThrow(TypeError);
   await expect(kv.get("a", { at: new Date() })).rejects.toThrow("kv.revisionAt(date)");
