@@ -12,10 +12,10 @@ export const clusterDivergences: readonly Divergence[] = [
   },
   {
     id: "large-grant",
-    section: "running",
+    section: "details",
     topic: "A grant that would make a role or user larger than 1/64 of the memory limit",
     etcd: "Accepted",
-    cairn: "[Rejected](limits.md)",
+    cairn: "[Rejected](../reference/limits.md)",
   },
   {
     id: "health-memory",

@@ -4,17 +4,19 @@ import type { Divergence } from "./divergence.ts";
 export const limitDivergences: readonly Divergence[] = [
   {
     id: "watchers-per-stream",
-    section: "limits",
+    section: "details",
     topic: "Watchers per stream",
     etcd: "No limit",
-    cairn: "[Limited](limits.md). Further watchers get `etcdserver: too many requests`",
+    cairn:
+      "[Limited](../reference/limits.md). Further watchers get `etcdserver: too many requests`",
   },
   {
     id: "snapshot-streams",
-    section: "limits",
+    section: "details",
     topic: "Concurrent snapshot downloads",
     etcd: "No limit",
-    cairn: "[Limited](limits.md). Further downloads get `etcdserver: too many requests`",
+    cairn:
+      "[Limited](../reference/limits.md). Further downloads get `etcdserver: too many requests`",
   },
   {
     id: "header-size",
@@ -39,7 +41,7 @@ export const limitDivergences: readonly Divergence[] = [
   },
   {
     id: "abusive-connections",
-    section: "limits",
+    section: "details",
     topic: "Clients that flood a connection with resets, SETTINGS or repeated headers",
     etcd: "No limit",
     cairn:

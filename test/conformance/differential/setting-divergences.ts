@@ -85,7 +85,7 @@ export const settingDivergences: readonly Divergence[] = [
   },
   {
     id: "insecure-discovery-with-a-ca",
-    section: "settings",
+    section: "details",
     topic: "`gateway --insecure-discovery` with `--trusted-ca-file`",
     etcd: "Does not verify the discovered members",
     cairn: "Verifies them",
