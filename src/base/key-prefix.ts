@@ -8,6 +8,8 @@ const PARTS = 2;
 const BYTES_MAX = 128;
 /** A group is small if it has less than this fraction of its parent. */
 const SMALL_PART = 0.1;
+/** Number of groups that a report can be expected to show for one parent. */
+const SHOWN_GROUPS = 10;
 
 /**
  * Returns the length of the first two parts of a key's path with their last slash or colon:
@@ -33,9 +35,9 @@ export function parentGroup(name: string): string {
 }
 
 /**
- * Replaces the small groups of a parent by the parent, if together they outweigh its largest group. Keys such as
- * /jobs/UUID/state then count for /jobs/, while /registry/pods/ stays distinct. `parents` has the sums of all keys
- * by `parentGroup`, so `groups` need not be complete. The sums in `parents` are modified.
+ * Replaces the small groups of a parent by the parent, if those that a report would not show outweigh its largest
+ * group. Keys such as /jobs/UUID/state then count for /jobs/, while the groups of /registry/ stay distinct. `parents`
+ * has the sums of all keys by `parentGroup`, so `groups` need not be complete. The sums in `parents` are modified.
  */
 export function* foldSmallGroups<Sum>(
   groups: Map<string, Sum>,
@@ -43,26 +45,25 @@ export function* foldSmallGroups<Sum>(
   weightOf: (sum: Sum) => number,
   subtract: (from: Sum, part: Sum) => void,
 ): Steps<void> {
-  const isLarge = (sum: Sum, parent: Sum): boolean =>
-    weightOf(sum) >= SMALL_PART * weightOf(parent);
-  const largeGroups = new Map<string, Sum[]>();
+  const largestGroups = new Map<string, Sum[]>();
   for (const [name, sum] of groups) {
     const above = parentGroup(name);
-    const parent = parents.get(above);
-    if (above !== name && parent !== undefined) {
-      const large = largeGroups.get(above) ?? [];
-      largeGroups.set(above, large);
-      if (isLarge(sum, parent)) large.push(sum);
+    if (above !== name && parents.has(above)) {
+      const largest = largestGroups.get(above) ?? [];
+      largestGroups.set(above, largest);
+      const weight = weightOf(sum);
+      largest.splice(largest.findLastIndex((each) => weightOf(each) >= weight) + 1, 0, sum);
+      largest.length = Math.min(largest.length, SHOWN_GROUPS);
     }
     budget.spend(0.25);
     if (budget.isSpent()) yield;
   }
   const kept = new Map<string, Sum[]>();
-  for (const [name, large] of largeGroups) {
+  for (const [name, largest] of largestGroups) {
     const [parent, own] = [parents.get(name)!, groups.get(name)];
-    const weights = large.map(weightOf);
-    const smallWeight = weights.reduce((rest, each) => rest - each, weightOf(parent));
-    if (smallWeight - (own ? weightOf(own) : 0) > Math.max(0, ...weights)) {
+    const hiddenWeight = largest.reduce((rest, each) => rest - weightOf(each), weightOf(parent));
+    if (hiddenWeight - (own ? weightOf(own) : 0) > weightOf(largest[0]!)) {
+      const large = largest.filter((sum) => weightOf(sum) >= SMALL_PART * weightOf(parent));
       for (const sum of large) subtract(parent, sum);
       groups.set(name, parent);
       kept.set(name, [parent, ...large]);

@@ -235,3 +235,12 @@ test("small groups are added up under their parent, and large ones stay distinct
   remove("/jobs/");
   expect(keysByPrefix()[0]).toEqual(["/jobs/", 0]);
 });
+
+test("a parent stays split if a few groups explain it, as in Kubernetes", () => {
+  const { put, sample } = openStore();
+  const counts = [300, 200, 120, 90, 80, 70, 60, 40, 10, 10, 5, 5, 5, 5];
+  for (const [kind, count] of counts.entries()) put(count, (i) => `/registry/k${kind}/${i}`, 1000);
+  expect(sample().slice(0, 8)).toMatchObject(
+    counts.slice(0, 8).map((keys, kind) => ({ prefix: `/registry/k${kind}/`, keys })),
+  );
+});
