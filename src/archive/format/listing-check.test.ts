@@ -43,3 +43,16 @@ test("a store that lists its objects is tested once", async () => {
   await files.testListing();
   expect(store.calls.list).toBe(1);
 });
+
+test("the test does not list a neighboring folder such as archives/ to its end", async () => {
+  const store = new FaultStore();
+  const first = [{ name: "archive" }, { name: "archives/1" }];
+  store.list = () => Promise.reject(new Error("all pages were requested"));
+  store.pages = async function* () {
+    yield first;
+    throw new Error("the second page was requested");
+  };
+  const check = new ListingCheck(store);
+  await check.require("archive");
+  expect(check.hasPassed).toBe(true);
+});

@@ -2,7 +2,7 @@
  * Tests whether the listings of a store show the objects that it holds. Some stores change the names of objects, for
  * example by collapsing slashes, but not the prefix of a listing. Their archives would look empty.
  */
-import { type ObjectStore, ObjectStoreError } from "../../io/index.ts";
+import { type ObjectStore, ObjectStoreError, pagesOf } from "../../io/index.ts";
 import { UnsuitableStore } from "./archive-problem.ts";
 
 /** An address with its slashes and backslashes cleaned, and the store that it names. */
@@ -52,6 +52,10 @@ export class ListingCheck {
   }
 }
 
+/** The name is also the prefix of neighbors such as `archives/`, which may hold any number of objects. */
 async function isListed(store: ObjectStore, name: string): Promise<boolean> {
-  return (await store.list(name)).some((object) => object.name === name);
+  for await (const page of pagesOf(store, name, "")) {
+    if (page.some((object) => object.name === name)) return true;
+  }
+  return false;
 }
