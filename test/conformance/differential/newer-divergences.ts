@@ -80,7 +80,7 @@ export const newerDivergences: readonly Divergence[] = [
   },
   {
     id: "stale-lists-and-snapshots",
-    section: "failures",
+    section: "running",
     topic: "`lease list` and `snapshot save` on a member that is cut off",
     etcd: "Succeed with old data",
     cairn:

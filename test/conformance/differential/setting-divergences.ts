@@ -11,8 +11,15 @@ export const settingDivergences: readonly Divergence[] = [
     cairn: "Disables the listener",
   },
   {
+    id: "text-files-in-utf-16",
+    section: "settings",
+    topic: "A configuration file in UTF-16",
+    etcd: "Accepted",
+    cairn: "Rejected, so save it as UTF-8",
+  },
+  {
     id: "ignored-protection",
-    section: "failures",
+    section: "settings",
     topic: "A protection, such as client certificates, that only an ignored setting requests",
     etcd: "The member starts without it",
     cairn: "The member does not start",
