@@ -54,7 +54,8 @@ export class ModelCluster {
     for (const [name, text] of Object.entries(changes)) {
       const create_revision = keys.get(name)?.create_revision ?? mod_revision;
       const [key, value] = [name, text ?? ""].map(latin1Bytes);
-      const kv = { key, value, mod_revision, create_revision, lease: 0n };
+      const version = (keys.get(name)?.version ?? 0) + 1;
+      const kv = { key, value, mod_revision, create_revision, version, lease: 0n };
       if (text !== null) keys.set(name, kv);
       else if (!keys.delete(name)) continue;
       events.push({ type: text === null ? 1 : 0, kv });
