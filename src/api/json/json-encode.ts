@@ -19,6 +19,7 @@ import {
 } from "../message-shape.ts";
 import type { PieceReader } from "../protobuf/piece-reader.ts";
 import { readScalar } from "../protobuf/stepwise-decode.ts";
+import { AsciiText } from "./ascii-text.ts";
 
 interface JsonStyle {
   readonly comma: string;
@@ -115,15 +116,13 @@ function* transcode(
   // Later sections continue a list, and no message that is sent in sections has more than one.
   const last = isFirst ? null : shape.fields.find(({ row }) => row.repeated)!;
   let open: OpenMessage | undefined = { shape, end: reader.byteCount, last };
-  let out = isFirst ? `${style.before}{` : "";
+  const out = new AsciiText();
+  if (isFirst) out.add(`${style.before}{`);
   while (open !== undefined) {
-    if (out.length >= PART_LENGTH) {
-      yield out;
-      out = "";
-    }
+    if (out.length >= PART_LENGTH) yield out.take();
     if (reader.position >= open.end) {
-      if (!isLast && outer.length === 0) return yield out;
-      out += open.last?.row.repeated ? "]}" : "}";
+      if (!isLast && outer.length === 0) return yield out.take();
+      out.add(open.last?.row.repeated ? "]}" : "}");
       open = outer.pop();
       continue;
     }
@@ -136,49 +135,55 @@ function* transcode(
     if ((tag & 7) !== LENGTH_DELIMITED) {
       const value = readNumber(reader, field);
       if (value === field.empty && !field.row.repeated) continue;
-      out += lead(open, field, style) + numberText(field, value);
+      addLead(out, open, field, style);
+      addNumber(out, field, value);
       continue;
     }
     const end = reader.lengthEnd();
     const length = end - reader.position;
     if (field.kind === "message") {
-      out += `${lead(open, field, style)}{`;
+      addLead(out, open, field, style);
+      out.add("{");
       outer.push(open);
       open = { shape: shapeOf(field.detail), end, last: null };
     } else if (isVarint(field)) {
       while (reader.position < end) {
-        out += lead(open, field, style) + numberText(field, readNumber(reader, field));
+        if (out.length >= PART_LENGTH) yield out.take();
+        addLead(out, open, field, style);
+        addNumber(out, field, readNumber(reader, field));
       }
     } else if (length > 0 || field.row.repeated || field.empty === undefined) {
-      out += lead(open, field, style);
+      addLead(out, open, field, style);
       if (field.kind === "string") {
-        out += style.quote(utf8Text(reader.take(length)));
+        yield out.take() + style.quote(utf8Text(reader.take(length)));
         continue;
       }
-      out += '"';
+      out.add('"');
       if (omitted !== null) {
         omitted.bytes += 4 * Math.ceil(length / 3);
         reader.discard(length);
       }
       while (end - reader.position > BASE64_BYTES) {
-        yield out + reader.take(BASE64_BYTES).toBase64();
-        out = "";
+        yield out.take() + reader.base64(BASE64_BYTES);
       }
-      out += `${reader.take(end - reader.position).toBase64()}"`;
+      out.add(reader.base64(end - reader.position));
+      out.add('"');
     }
   }
-  yield out + style.after;
+  yield out.take() + style.after;
 }
 
-/** Returns the text before a value of the field: the end of the previous one, and the name. */
-function lead(open: OpenMessage, field: ShapeField, { comma }: JsonStyle): string {
+/** Adds the text before a value of the field: the end of the previous one, and the name. */
+function addLead(out: AsciiText, open: OpenMessage, field: ShapeField, style: JsonStyle): void {
   const { last } = open;
   const { name, repeated } = field.row;
-  if (last === field && repeated) return comma;
+  if (last?.row.repeated && last !== field) out.add("]");
+  if (last !== null) out.add(style.comma);
+  if (last === field && repeated) return;
   open.last = field;
-  const label = repeated ? `"${name}":[` : `"${name}":`;
-  if (last === null) return label;
-  return last.row.repeated ? `]${comma}${label}` : comma + label;
+  out.add('"');
+  out.add(name);
+  out.add(repeated ? '":[' : '":');
 }
 
 function readNumber(reader: PieceReader, field: ShapeField): unknown {
@@ -186,14 +191,17 @@ function readNumber(reader: PieceReader, field: ShapeField): unknown {
   return readScalar(number, field, number.bytes.length);
 }
 
-function numberText({ kind, detail }: ShapeField, value: unknown): string {
-  if (kind === "bool" || kind === "int32" || kind === "uint32") return String(value);
-  if (kind !== "enum") return `"${value}"`;
-  const values = ENUM_VALUES[detail]!;
-  for (const name in values) {
-    if (values[name] === value) return `"${name}"`;
-  }
-  return String(value);
+function addNumber(out: AsciiText, { kind, detail }: ShapeField, value: unknown): void {
+  const name = kind === "enum" ? enumName(detail, value) : undefined;
+  const isQuoted = name !== undefined || kind === "int64" || kind === "uint64" || kind === "big";
+  if (isQuoted) out.add('"');
+  out.add(name ?? String(value));
+  if (isQuoted) out.add('"');
+}
+
+function enumName(type: string, value: unknown): string | undefined {
+  const values = ENUM_VALUES[type]!;
+  return Object.keys(values).find((name) => values[name] === value);
 }
 
 function plainText(text: string): string {

@@ -258,3 +258,29 @@ test.each([7, Number.MAX_SAFE_INTEGER, 2n ** 53n, 2n ** 53n + 1n, -(2n ** 63n)])
     expect(jsonText("WatchResponse", { watch_id })).toBe(`{"watch_id":"${watch_id}"}`);
   },
 );
+
+test("responses that are transcoded in turns stay apart, whatever their fields contain", () => {
+  const sizes = [1, 2, 3, 24, 25, 1500, 24_575, 24_576, 24_577, 24_576, 60_000];
+  const values = sizes.map((size) => Buffer.alloc(size, "\xff\0ab", "latin1"));
+  const roles = ["é", "😀".repeat(40_000), "a"];
+  const cases = [
+    ["RangeResponse", { kvs: values.map((value) => ({ value })) }],
+    ["AuthRoleListResponse", { roles }],
+    ["LeaseTimeToLiveResponse", { keys: values }],
+  ];
+  const encoders = cases.map(([type, message]) => {
+    const row = METHODS.find(({ responseType }) => responseType === type);
+    const bytes = encoded(row.encodeResponse, message);
+    return encodeJson(type, new PieceReader([bytes.subarray(0, 1000), bytes.subarray(1000)]));
+  });
+  const texts = cases.map(() => "");
+  for (let turn = 0; turn < 50; turn++) {
+    for (const [at, encoder] of encoders.entries()) texts[at] += encoder.next().value ?? "";
+  }
+  const keys = values.map((value) => value.toBase64());
+  expect(texts.map((text) => JSON.parse(text))).toEqual([
+    { kvs: keys.map((value) => ({ value })) },
+    { roles },
+    { keys },
+  ]);
+});
