@@ -1,4 +1,4 @@
-import { expect, test } from "bun:test";
+import { expect, spyOn, test } from "bun:test";
 import { frame, POST, TestPeer, told, uint32 } from "../../../test/support/http2-peer.ts";
 import { until } from "../../../test/support/until.ts";
 import { silentLogger } from "../../io/index.ts";
@@ -76,4 +76,40 @@ test("a handler gets the authority as the host, and values without the spaces ar
   for (const id of [1, 3, 5]) peer.open(id, [...fields, "if-match", " \t* "], true);
   await until(() => seen.length === 3);
   expect(seen).toEqual(Array(3).fill(["member", "*"]));
+});
+
+/** Opens a POST whose handler does nothing, and returns its request. */
+function openUpload(peer) {
+  const info = { peerAddress: "", isTls: false, requests: new ByteBudget().open() };
+  let request;
+  const handler = (given) => {
+    request = given;
+    return new Promise(() => {});
+  };
+  peer.onNewRequest = ({ stream, head }) => {
+    stream.consumer = new FetchStream(stream, silentLogger);
+    void stream.consumer.serve(head, handler, info);
+  };
+  peer.open(1, POST);
+  return request;
+}
+
+test("a reset aborts the signal of a running handler, and fails its incomplete body", async () => {
+  const peer = new TestPeer();
+  const { signal, body } = openUpload(peer);
+  peer.send(frame(0, 0, 1, Buffer.from("part")));
+  peer.send(frame(3, 0, 1, uint32(8)));
+  expect(signal.aborted).toBe(true);
+  await expect(body.getReader().read()).rejects.toThrow("the request has ended");
+});
+
+test("a body that is not read gets no more credit until it is read", async () => {
+  const peer = new TestPeer();
+  const reader = openUpload(peer).body.getReader();
+  using credit = spyOn(peer.connection, "creditStream");
+  const credited = () => credit.mock.calls.reduce((sum, [, bytes]) => sum + bytes, 0);
+  for (let i = 0; i < 6; i++) peer.send(frame(0, 0, 1, Buffer.alloc(16_000)));
+  expect(credited()).toBe(4 * 16_000);
+  for (let i = 0; i < 2; i++) await reader.read();
+  expect(credited()).toBe(6 * 16_000);
 });

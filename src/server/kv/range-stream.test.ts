@@ -21,7 +21,7 @@ import { runSteps } from "../../base/budget.ts";
 import { utf8, utf8Text } from "../../base/bytes.ts";
 import { openTestDatabase } from "../../database/testing/open-test-database.ts";
 import { runs } from "../../io/testing/test-seed.ts";
-import { pendingRange } from "../../state/machine/index.ts";
+import { KeyExpiries, pendingRange } from "../../state/machine/index.ts";
 import { HeaderFactory } from "../requests/header-factory.ts";
 import { openTestStore, putKey } from "../testing/stand-ins.ts";
 import { TestStream } from "../testing/test-call.ts";
@@ -43,10 +43,17 @@ function setup(keys: number, valueBytes = 1, requestBytesMax = 1 << 20) {
     () => 3,
     () => 0n,
   );
+  const expiries = new KeyExpiries({ deadlineCount: () => 1, get: () => ({ deadlineMs: 1500 }) });
   const start = (request: RangeRequest, window = 1000) => {
     const stream = new TestStream<RangeStreamResponseInit>(window);
     startRangeStream(
-      { store, background: { run: (steps) => runSteps(steps) }, headers, requestBytesMax },
+      {
+        store,
+        expiries,
+        background: { run: (steps) => runSteps(steps) },
+        headers,
+        requestBytesMax,
+      },
       request,
       stream,
     );
@@ -173,4 +180,17 @@ test("checkRangeStream refuses what etcd does: an order other than that of the k
     expect(check({ min_mod_revision: 1 })).toBe(errRangeStreamFilter);
     expect(check({ max_create_revision: 1 })).toBe(errRangeStreamFilter);
   }
+});
+
+test("startRangeStream adds the deadlines of leased keys if the request asks for them", () => {
+  const { store, name, start } = setup(100);
+  const transaction = store.beginTransaction();
+  transaction.put(utf8(name(70)), utf8("v"), 5n);
+  transaction.end();
+  const expiring = (with_expiry) =>
+    merged(start(requestOf({ ...ALL, with_expiry })))
+      .kvs.map((record) => decodeKeyValue(record))
+      .filter(({ expires_ms }) => expires_ms === 1500)
+      .map(({ key }) => utf8Text(key));
+  expect([expiring(false), expiring(true)]).toEqual([[], [name(70)]]);
 });
