@@ -77,12 +77,6 @@ export class WriteTimes {
     this.#database.put("meta", META_CLOCK_STEPS, encodeCbor(steps.slice(-STEPS_MAX)));
   }
 
-  /** Gives the revision of a restore the second that the leader marked in the replaced database, before that entry. */
-  noteRestore(revision: number, replaced: WriteTimes, term: number): void {
-    const second = replaced.secondOf(NEWEST);
-    if (second > 0) this.#add(null, second, revision - 1, term);
-  }
-
   /** Returns the second of the latest mark, or 0. */
   latestSecond(): number {
     return this.#earliestSecondOf(NEWEST);

@@ -172,26 +172,3 @@ test("the archive and a peer's request to flush it wait for the syncs of a resto
   await finish();
   expect([flushedAt[0], feed.isRestoring(index)]).toEqual([index, false]);
 });
-
-test("a restore's revision keeps its time through a write and a restart", async () => {
-  const { world, id } = await prepare();
-  world.run(3000);
-  await request(world, { action: "commit", id, withUsers: false });
-  await world.settle();
-  const restored = world.member.state.store.revision();
-  const second = world.member.state.times.secondOf(restored);
-  expect(Math.abs(second - world.clock.wallMs() / 1000)).toBeLessThan(3);
-  const restart = () => {
-    world.stop();
-    world.start();
-  };
-  for (const step of [() => {}, () => world.put("a", "later"), restart]) {
-    world.run(5000);
-    step();
-    world.run(1000);
-    const { store, times } = world.member.state;
-    const span = { revision: store.revision(), compactRevision: store.compactRevision() };
-    const found = [second, second + 1].map((each) => times.revisionAt(each, span));
-    expect(found).toEqual(["compacted", restored]);
-  }
-});

@@ -23,7 +23,6 @@ import {
   writeEndedRestores,
   writeLastRestore,
 } from "../../database/index.ts";
-import { WriteTimes } from "../../mvcc/index.ts";
 import { raiseAuthRevision } from "../auth/index.ts";
 import { NeededRelease } from "../cluster/index.ts";
 import { CommandKind } from "./command.ts";
@@ -80,8 +79,6 @@ export function adoptImage(
   // etcd's tools take the revision from the last row.
   image.appendRevision(revision, 0, false, new Uint8Array(0));
   markCompacted(image, revision);
-  if (request.isTimed)
-    new WriteTimes(image).noteRestore(revision, new WriteTimes(live), entry.term);
   const restore = { id: request.id, index: entry.index, previousRevision, revision };
   writeLastRestore(image, restore);
   writeEndedRestores(image, [...readEndedRestores(live), request.id]);

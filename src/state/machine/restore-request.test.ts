@@ -73,9 +73,6 @@ test("the revision after a restore is above those of the cluster, the source and
   ]);
   const requestFor = (lastRevision) =>
     requestForImage(id, { sourceRevision: 5, lastRevision }, true);
-  expect([requestFor(2 ** 47 - 2), revisionAfterRestore(9, REQUEST)]).toEqual([
-    { ...REQUEST, isTimed: true },
-    2 ** 47,
-  ]);
+  expect([requestFor(2 ** 47 - 2), revisionAfterRestore(9, REQUEST)]).toEqual([REQUEST, 2 ** 47]);
   expect(() => requestFor(2 ** 47 - 1)).toThrow("must not exceed");
 });
