@@ -101,7 +101,8 @@ function removal(view: LeaderView, member: ManagedMember, kept: readonly Managed
     return wait(`another voter to take the place of ${name}`);
   if (!keepsQuorum(rest)) return wait(`enough healthy voters to remove ${name}`);
   if (member.id !== view.leader) return { kind: "remove", member, activity: `removing ${name}` };
-  const successor = kept.find(({ isLearner, isHealthy }) => !isLearner && isHealthy);
+  // A transfer blocks writes until its target has the whole log.
+  const successor = kept.find((each) => !each.isLearner && each.isHealthy && each.isCaughtUp);
   if (successor === undefined) return wait(`a healthy voter to take leadership from ${name}`);
   const activity = `moving leadership to ${nameOf(successor)}`;
   return { kind: "transfer", member: successor, activity };

@@ -279,7 +279,9 @@ export class ClusterManager {
         ...member,
         isHealthy: probe !== undefined && probe?.isStopping !== true,
         isManaged: probe != null,
-        isCaughtUp: (probe?.appliedIndex ?? node.raft.matchOf(member.id)) >= indexMin,
+        isCaughtUp:
+          (probe?.appliedIndex ?? node.raft.matchOf(member.id)) >= indexMin &&
+          isResponding(this.#parts, member.id),
       };
     });
     const size = membership.settings.clusterSize();
