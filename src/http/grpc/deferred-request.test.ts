@@ -12,8 +12,10 @@ import {
 } from "../../api/index.ts";
 import { budget } from "../../base/budget.ts";
 import { SimClock } from "../../io/testing/sim-clock.ts";
+import { ByteBudget } from "../http2/index.ts";
 import { bindMethods, GrpcServer, inflateGzip } from "../index.ts";
 import { someServices } from "../testing/services.ts";
+import { DeferredRequest } from "./deferred-request.ts";
 
 const FRAME_BYTES = 16_384;
 
@@ -60,7 +62,7 @@ function setup() {
     }
     return longest;
   };
-  return { peer, requests, txns, watchIds, call, finish };
+  return { grpc, peer, requests, txns, watchIds, call, finish };
 }
 
 const operations = (count: number, operation: object) => ({
@@ -88,6 +90,21 @@ test("a large nested transaction is decoded over many turns, and its memory is c
   expect(finish()).toBeLessThan(5000);
   expect(encoded(encodeTxnRequest, txns[0]!)).toEqual(NESTED);
   expect(requests.bytes).toBe(0);
+});
+
+test.each([
+  ["is too large for an idle member", 1 << 20, 0, "request is too large"],
+  ["only finds the memory taken", 1 << 30, 1 << 30, "too many requests"],
+])("a transaction that %s says so", (_, shareBytes, othersBytes, text) => {
+  const requests = new ByteBudget(shareBytes);
+  requests.open().add(othersBytes);
+  const { grpc } = setup();
+  const memory = grpc.peer("", "test", requests.open());
+  const method = bindMethods(someServices({})).find(({ path }) => path.endsWith("/Txn"));
+  const options = { policy: OPEN_POLICY, background: { mayStart: () => false } };
+  expect(() => [...new DeferredRequest(NESTED, false).decode(method, {}, options, memory)]).toThrow(
+    text,
+  );
 });
 
 test("decoding stops when the client resets its stream", () => {
