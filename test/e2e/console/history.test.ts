@@ -85,6 +85,30 @@ describeInBrowser("the console's history", (browser) => {
     expect(await page.locator("dialog .danger").isDisabled()).toBe(true);
   });
 
+  test("a lock's key is not edited, and its deletion promises no restore", async () => {
+    await call(member.url, "lease/grant", { ID: 0x66, TTL: 3600 });
+    await put("acme/data", "1");
+    await put("acme/lock/66?lease=66", "holder");
+    await using tab = await openTab(browser(), member.url);
+    const { page, press, see } = tab;
+    await tab.open("/keys?key=acme/lock/66&edit");
+    await see("only its program may write it");
+    await tab.open("/keys?key=acme/lock/66");
+    await press("Delete …");
+    await see("This key belongs to a lock.");
+    expect(await page.getByText("You can restore").count()).toBe(0);
+    expect(await page.getByRole("link", { name: "Edit" }).count()).toBe(0);
+    await tab.open("/keys?prefix=acme/");
+    await press("Delete …");
+    await see("This deletes keys of the lock acme/lock.");
+    await press("Delete");
+    await press("Restore 2 keys");
+    await see("1 of 2 listed keys");
+    await page.locator("dialog tr", { hasText: /lock\/66.*not restored/ }).waitFor();
+    await press("Restore");
+    await see("1 key skipped because of a lock");
+  });
+
   test("a watch continues after Back, and a gap is a row", async () => {
     await using tab = await openTab(browser(), member.url);
     const { page, see, follow } = tab;

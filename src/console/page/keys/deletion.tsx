@@ -5,6 +5,7 @@ import { WriteDialog } from "../parts/write-dialog.tsx";
 import { goTo } from "../state/address.ts";
 import type { KeyName } from "../state/key-name.ts";
 import { readTree } from "../state/keys.ts";
+import { isLockKey, locksBelow } from "../state/locks.ts";
 import { useSeparators } from "../state/separators.ts";
 import { deleteKey, deletePrefix } from "../state/writes.ts";
 import { countOf, countText, expiryText } from "../text/format.ts";
@@ -14,6 +15,10 @@ import { isSecret, readValue } from "./value-of.ts";
 
 const SHOWN_MAX = 10;
 const WAY_BACK = "You can restore deleted keys from the history until it is compacted.";
+const WAY_BACK_BESIDE_LOCKS = "You can restore any other keys until the history is compacted.";
+const LOCK_EFFECT =
+  "If a holder's key is deleted, the next client acquires the lock while the holder may still be working. " +
+  "A waiter loses its place. The keys of locks cannot be restored.";
 
 interface DeletionProps {
   readonly name: KeyName;
@@ -40,7 +45,11 @@ export function KeyDeletion({ name, onClose }: DeletionProps) {
               <FoldedText text={value.text} form={value.type} />
             </div>
           </Hidden>
-          <p class="note">{WAY_BACK}</p>
+          {isLockKey(name, value) ? (
+            <p class="caution">This key belongs to a lock. {LOCK_EFFECT}</p>
+          ) : (
+            <p class="note">{WAY_BACK}</p>
+          )}
         </>
       )}
     </WriteDialog>
@@ -51,7 +60,7 @@ export function PrefixDeletion({ name: prefix, onClose }: DeletionProps) {
   const separators = useSeparators();
   const read = async () => {
     const { revision, ...page } = await readTree(prefix, separators, undefined);
-    if (revision !== undefined) return { ...page, revision };
+    if (revision !== undefined) return { ...page, revision, locks: await locksBelow(prefix) };
     throw new Error("You can read only some of these keys, so this page cannot show them all.");
   };
   return (
@@ -64,7 +73,7 @@ export function PrefixDeletion({ name: prefix, onClose }: DeletionProps) {
       }
       onClose={onClose}
     >
-      {({ total, entries, next, bytes, revision }) => (
+      {({ total, entries, next, bytes, revision, locks }) => (
         <>
           <p>
             <strong>{countOf(total, "key")}</strong>
@@ -80,7 +89,13 @@ export function PrefixDeletion({ name: prefix, onClose }: DeletionProps) {
             ))}
             {entries.length > SHOWN_MAX && <li>and more</li>}
           </ul>
-          <p class="note">{WAY_BACK}</p>
+          {locks.length > 0 && (
+            <p class="caution">
+              This deletes keys of the lock <NameText name={locks[0]!} />
+              {locks.length > 1 && " and of other locks"}. {LOCK_EFFECT}
+            </p>
+          )}
+          <p class="note">{locks.length > 0 ? WAY_BACK_BESIDE_LOCKS : WAY_BACK}</p>
         </>
       )}
     </WriteDialog>

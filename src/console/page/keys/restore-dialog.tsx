@@ -1,21 +1,15 @@
 import { useState } from "hono/jsx/dom";
 import { byteSizeText } from "../../../base/byte-size.ts";
-import { type StoredRecord, scan } from "../../../transfer/index.ts";
+import type { StoredRecord } from "../../../transfer/index.ts";
 import { keyAddress, NameText } from "../parts/key-link.tsx";
 import { List } from "../parts/paged-list.tsx";
 import { WriteDialog } from "../parts/write-dialog.tsx";
 import { goTo } from "../state/address.ts";
-import {
-  bytesOfName,
-  exactText,
-  type KeyName,
-  nameOfBytes,
-  textOfName,
-} from "../state/key-name.ts";
+import { exactText, type KeyName, textOfName } from "../state/key-name.ts";
 import type { ChangeSince } from "../state/past.ts";
 import { countOf, countText, expiryText } from "../text/format.ts";
 import { memberStore } from "../transfer/member-store.ts";
-import { putKeysBack } from "../transfer/put-back.ts";
+import { type PlannedKey, planKeysBack, putKeysBack } from "../transfer/put-back.ts";
 import { type KeyRestore, planKeyRestore, restoreKey } from "../transfer/restore-key.ts";
 import { useAbort } from "../transfer/use-abort.ts";
 import { Changes } from "./changes.tsx";
@@ -82,50 +76,64 @@ export function RestoreDialog({ name, revision, onClose }: RestoreDialogProps) {
   );
 }
 
+const SKIPPED: Partial<Record<PlannedKey["state"], string>> = {
+  held: "not restored, because it is a lock or a registration",
+  expired: "not restored, because it has expired",
+};
+
 interface PrefixRestoreDialogProps extends Omit<RestoreDialogProps, "name"> {
   readonly prefix: KeyName;
   /** The keys to restore, with the revisions that the user has seen. */
   readonly lost: readonly ChangeSince[];
 }
 
-/** Confirms the restore of listed keys, and names those that will expire. */
+/** Confirms the restore of listed keys, and names those that will expire or be skipped. */
 export function PrefixRestoreDialog({ prefix, revision, lost, onClose }: PrefixRestoreDialogProps) {
   const newSignal = useAbort();
-  const readExpiring = async () => {
+  const readLeased = async () => {
     const signal = newSignal();
-    const names = new Set(lost.map(({ name }) => name));
-    const selection = { key: bytesOfName(prefix), isPrefix: true };
-    const expiring: { name: KeyName; expiry: string }[] = [];
-    for await (const { records } of scan(memberStore(signal), selection, { revision })) {
-      signal.throwIfAborted();
-      for (const record of records.filter(({ lease }) => lease !== undefined)) {
-        const name = nameOfBytes(record.key);
-        if (names.has(name)) expiring.push({ name, expiry: expiryOf(record) });
-      }
+    const leased: { name: KeyName; outcome: string }[] = [];
+    let count = lost.length;
+    for await (const { name, write, state } of planKeysBack(
+      memberStore(signal),
+      prefix,
+      revision,
+      lost,
+      signal,
+    )) {
+      if (write.lease === undefined) continue;
+      const skipped = SKIPPED[state];
+      if (skipped !== undefined) count--;
+      leased.push({ name, outcome: skipped ?? expiryOf(write) });
     }
-    return expiring;
+    if (count > 0) return { leased, count };
+    throw new Error(
+      "Nothing can be restored, because each key has expired, or is a lock or a registration.",
+    );
   };
   return (
     <WriteDialog
       title="Restore earlier values"
       action="Restore"
-      read={readExpiring}
+      read={readLeased}
       write={async () => void putKeysBack(prefix, revision, lost)}
       onClose={onClose}
     >
-      {(expiring) => (
+      {({ leased, count }) => (
         <>
           <p>
-            This restores the value and the expiry that {countOf(lost.length, "listed key")} had at{" "}
+            This restores the value and the expiry that{" "}
+            {count < lost.length && `${countText(count)} of `}
+            {countOf(lost.length, "listed key")} had at{" "}
             <strong>revision {countText(revision)}</strong>. Keys that were written after they were
-            listed are skipped, and so are expired keys, locks and registrations.
+            listed are skipped.
           </p>
           <List
             noun="expiring key"
-            rows={expiring}
+            rows={leased}
             columns={[
               { name: "Key", cell: ({ name }) => <NameText name={name} /> },
-              { name: "Afterwards", cell: ({ expiry }) => expiry },
+              { name: "Afterwards", cell: ({ outcome }) => outcome },
             ]}
             textOf={({ name }) => textOfName(name)}
             empty="None of them will expire."

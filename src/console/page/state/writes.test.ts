@@ -37,6 +37,15 @@ test.each([
   }
 });
 
+test("the key of a lock is not written, unlike another key of its lease", async () => {
+  const sent = respond(() => Response.json({}));
+  const seen = { revision: 5, lease: "1f" };
+  await expect(writeKey("lock/1f", "v", seen)).rejects.toThrow("belongs to a lock");
+  expect(sent).not.toHaveBeenCalled();
+  await writeKey("services/a1f", "v", seen);
+  expect(sent).toHaveBeenCalledTimes(1);
+});
+
 test("a deletion succeeds even if the body of its response is cut off", async () => {
   respond(() => new Response('{"revis'));
   expect(await deleteKey("k", { revision: 5 })).toBe(5);

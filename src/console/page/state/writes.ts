@@ -1,6 +1,7 @@
 /** Changes keys, each only if it is still in the state that the user has seen. */
 import { writeIdHeader } from "../../../transfer/index.ts";
 import type { KeyName } from "./key-name.ts";
+import { isLockKey, LOCK_NOT_WRITABLE } from "./locks.ts";
 import { Problem, sendWithTimeout } from "./requests.ts";
 import { createStore } from "./store.ts";
 
@@ -79,6 +80,7 @@ export async function writeKey(
   let query = ttl ? `?ttl=${encodeURIComponent(ttl)}` : "";
   if (seen === null) headers["If-None-Match"] = "*";
   else if (seen !== "unreadable") {
+    if (isLockKey(name, seen)) throw new Error(LOCK_NOT_WRITABLE);
     headers["If-Match"] = String(seen.revision);
     // Naming the lease would require permission for all of its keys.
     if (seen.lease !== undefined) query ||= "?keep-ttl";
