@@ -5,6 +5,7 @@ import {
   type PutRequest,
   type RangeRequest,
   type TxnRequest,
+  type TxnResponseInit,
 } from "../../api/index.ts";
 import { copyPart, equalBytes, prefixRangeEnd, utf8Text } from "../../base/bytes.ts";
 import { groupLength } from "../../base/key-prefix.ts";
@@ -94,9 +95,21 @@ interface ListedAnswer {
 }
 
 export function responseKeys(response: unknown): number {
-  if (response instanceof EncodedMessage) return response.keyCount;
+  if (response instanceof EncodedMessage) return response.keyCount + txnKeys(response.outline);
+  if ("responses" in (response as object)) return txnKeys(response as TxnResponseInit);
   const { kvs, deleted } = response as ListedAnswer;
   return kvs?.length ?? deleted ?? 1;
+}
+
+/** Returns the number of keys that the operations of a transaction read, wrote or deleted. */
+function txnKeys({ responses = [] }: TxnResponseInit): number {
+  let keys = 0;
+  for (const { response_put, response_range, response_delete_range, response_txn } of responses) {
+    if (response_put) keys++;
+    else if (response_txn) keys += txnKeys(response_txn);
+    else keys += response_range?.kvs?.length ?? response_delete_range?.deleted ?? 0;
+  }
+  return keys;
 }
 
 export function responseBytes(response: unknown): number {
@@ -104,6 +117,9 @@ export function responseBytes(response: unknown): number {
   let bytes = (response as ListedAnswer).blob?.length ?? 0;
   for (const record of (response as ListedAnswer).kvs ?? []) {
     if (record instanceof Uint8Array) bytes += record.length;
+  }
+  for (const { response_range, response_txn } of (response as TxnResponseInit).responses ?? []) {
+    bytes += responseBytes(response_range ?? response_txn ?? {});
   }
   return bytes;
 }

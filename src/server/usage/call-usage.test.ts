@@ -50,6 +50,23 @@ test("a call without keys is listed by its method, and the wait for a lock is no
   ]);
 });
 
+test("a transaction counts with the keys of all its operations", () => {
+  const writes = [
+    ...Array(100).fill({ response_put: {} }),
+    { response_txn: { responses: [{ response_delete_range: { deleted: 20 } }] } },
+  ];
+  for (const response of [
+    { responses: [...writes, { response_range: { kvs: Array(3).fill(utf8("ab")) } }] },
+    new EncodedMessage([utf8("ababab")], () => ({}), 3, {
+      responses: [...writes, { response_range: {} }],
+    }),
+  ]) {
+    const { usage, call } = setup();
+    call("Txn").served.succeed(response);
+    expect(usage.report().clients).toMatchObject([{ calls: 1, keys: 123, bytes: 6 }]);
+  }
+});
+
 test("the time in which a response is encoded counts, although its call has ended", () => {
   const { usage, clock } = setup();
   const row = METHODS.find(({ name }) => name === "Range");

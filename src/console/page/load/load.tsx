@@ -38,7 +38,8 @@ function Report({ top }: { readonly top: TopReport }) {
       />
       <p class="note">
         The following tables show the heaviest requests that this member served in the last{" "}
-        {spanText(Math.max(1, seconds))}. Other members are not included.
+        {spanText(Math.max(1, seconds))}. Other members are not included. The figures are estimated
+        from a sample, and a transaction counts for the prefix of its first key.
       </p>
       <List
         title="Prefixes"
