@@ -69,3 +69,9 @@ test("/import names its limit and the command that has none", async () => {
   expect(response.status).toBe(413);
   expect((await response.json()).error).toContain(`${6.5 * MIB} bytes, so use "cairn ctl import"`);
 });
+
+test.each([6.25, 7])("a value of %d MiB is rejected with the limit and its flag", async (size) => {
+  const response = await fetch(`${url}/kv/big`, { method: "PUT", body: Buffer.alloc(size * MIB) });
+  expect(response.status).toBe(413);
+  expect((await response.json()).error).toEndWith(`--max-request-bytes allows ${6 * MIB} bytes`);
+});
