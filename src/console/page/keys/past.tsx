@@ -34,6 +34,12 @@ export function Past({ prefix, revision }: PastProps) {
               : `${countOf(changes.length, "key")} changed`}{" "}
             since revision {countText(revision)}, as of {exactTime(new Date(past.loadedMs!))}.
           </p>
+          {revision === 1 && (
+            <p class="note">
+              Revision 1 is the empty store, so there is nothing to restore. Any time before the
+              cluster's first write leads here.
+            </p>
+          )}
           {may("change", prefix, true) && (
             <WayBack prefix={prefix} changes={changes} revision={revision} />
           )}

@@ -4,11 +4,16 @@ import { addressOf } from "../state/address.ts";
 /** Characters at the end of an id that are shown, because leases of one member begin alike. */
 const SHORT_ID = 6;
 
+/** Removes the ellipsis from a shortened ID, so that what the page shows can be searched for. */
+export function withoutEllipsis(text: string): string {
+  return /^\s*(?:…|\.{3})([0-9a-f]+)\s*$/i.exec(text)?.[1] ?? text;
+}
+
 export function LeaseId({ id }: { readonly id: string }) {
   return (
     <>
       <a href={addressOf("leases", { lease: id })}>
-        <code title={id}>…{id.slice(-SHORT_ID)}</code>
+        <code title={id}>{id.length > SHORT_ID ? `…${id.slice(-SHORT_ID)}` : id}</code>
       </a>
       <CopyButton text={id} label={`Copy the ID ${id}`} />
     </>
