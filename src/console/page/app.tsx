@@ -15,12 +15,11 @@ import { Logo } from "./parts/icon.tsx";
 import { ProblemNote, Waiting } from "./parts/states.tsx";
 import { addressOf, useAddress } from "./state/address.ts";
 import { useDrafts } from "./state/drafts.ts";
-import { textOfName } from "./state/key-name.ts";
+import { displayedName } from "./state/key-name.ts";
 import { type May, ownStart, useMay } from "./state/permissions.ts";
 import { logOut, setRenewing, useSession } from "./state/session.ts";
 import { useConnection } from "./state/status.ts";
 import { countOf } from "./text/format.ts";
-import { visibleName } from "./text/visible.ts";
 import { JobDialog } from "./transfer/job-dialog.tsx";
 
 interface View {
@@ -51,7 +50,7 @@ export function App() {
   const view = VIEWS.find((each) => each.path === path);
   // The browser keeps the titles of earlier pages after a logout.
   const name = login === null && !isLoginNeeded ? (fields.key ?? fields.prefix) : undefined;
-  const title = name ? visibleName(textOfName(name)) : (view?.name ?? "Not found");
+  const title = name ? displayedName(name) : (view?.name ?? "Not found");
   useEffect(() => {
     if (session === "closed") return;
     document.title = [title, status?.name, "cairn"].filter(Boolean).join(" · ");

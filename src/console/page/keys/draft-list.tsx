@@ -1,9 +1,10 @@
 import { useState } from "hono/jsx/dom";
 import { CopyButton } from "../parts/copy-button.tsx";
 import { Dialog } from "../parts/dialog.tsx";
+import { NameText } from "../parts/key-link.tsx";
 import { discardDraft, useDrafts } from "../state/drafts.ts";
+import { nameOfInput } from "../state/key-name.ts";
 import { countOf } from "../text/format.ts";
-import { visibleName } from "../text/visible.ts";
 
 /** Shows the number of unsaved drafts, and leads back to their editors. */
 export function DraftList() {
@@ -23,7 +24,7 @@ export function DraftList() {
               <li key={id}>
                 <a href={id} onClick={close}>
                   {base === null && "New key "}
-                  <bdi class="key">{visibleName(name)}</bdi>
+                  <NameText name={nameOfInput(name)} />
                 </a>{" "}
                 <CopyButton text={text} label="Copy the draft" />
                 <button type="button" class="quiet" onClick={() => discardDraft(id)}>

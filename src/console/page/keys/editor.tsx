@@ -2,7 +2,7 @@
 import { keyAddress, prefixAddress } from "../parts/key-link.tsx";
 import { Shown } from "../parts/states.tsx";
 import { findDraft } from "../state/drafts.ts";
-import { inputOfName, type KeyName, textOfName } from "../state/key-name.ts";
+import { inputOfName, type KeyName } from "../state/key-name.ts";
 import { readEntry } from "../state/keys.ts";
 import { isLockKey, LOCK_NOT_WRITABLE } from "../state/locks.ts";
 import { useData } from "../state/use-data.ts";
@@ -13,7 +13,7 @@ export function Editor({ name }: { readonly name: KeyName }) {
   const entry = useData(name, (signal) => readEntry(name, undefined, signal));
   if (entry.data && isLockKey(name, entry.data)) return <p class="empty">{LOCK_NOT_WRITABLE}</p>;
   const base = baseOf(entry.data ?? null);
-  const initial = findDraft(id) ?? (base && draftOf(id, textOfName(name), base));
+  const initial = findDraft(id) ?? (base && draftOf(id, inputOfName(name), base));
   if (initial !== null) return <EditorForm name={name} initial={initial} back={keyAddress(name)} />;
   return (
     <Shown of={entry} name="the value">

@@ -6,7 +6,7 @@ import { denial, type Problem } from "../state/requests.ts";
 import { useSession } from "../state/session.ts";
 import { type Freshness, freshnessAfter } from "../state/use-data.ts";
 import { type Change, changesBelow, type WatchPosition } from "../state/watch.ts";
-import { visibleName } from "../text/visible.ts";
+import { visibleLine } from "../text/visible.ts";
 import { isSecretName } from "./value-of.ts";
 
 export const FEED_ROWS_MAX = 5000;
@@ -74,5 +74,5 @@ function beginOf(key: KeyName, value: Change["value"]): string {
   const text = typeof value === "string" ? value : exactText(bytesOfJson(value));
   if (text === null || text.startsWith("k8s\0")) return "";
   // A slice would keep the whole value in memory, so the characters are copied.
-  return visibleName([...text.slice(0, BEGIN_CHARACTERS)].join(""));
+  return visibleLine([...text.slice(0, BEGIN_CHARACTERS)].join(""));
 }

@@ -1,6 +1,5 @@
 import { addressOf, type Fields } from "../state/address.ts";
-import { type KeyName, textOfName } from "../state/key-name.ts";
-import { visibleName } from "../text/visible.ts";
+import { displayedName, type KeyName } from "../state/key-name.ts";
 
 export function keyAddress(key: KeyName, fields: Fields = {}): string {
   return addressOf("keys", { key, ...fields });
@@ -13,7 +12,7 @@ export function prefixAddress(prefix: KeyName, fields: Fields = {}): string {
 
 /** Text of a name, whose direction does not affect the text around it. */
 export function NameText({ name }: { readonly name: KeyName }) {
-  return <bdi class="key">{visibleName(textOfName(name))}</bdi>;
+  return <bdi class="key">{displayedName(name)}</bdi>;
 }
 
 interface KeyLinkProps {

@@ -3,6 +3,7 @@ import {
   bytesOfJson,
   bytesOfName,
   childOf,
+  displayedName,
   inputOfName,
   nameOfBytes,
   nameOfInput,
@@ -26,6 +27,24 @@ test("any bytes come back from a name, and none is lost in an address", () => {
 test("a name is shown as text, and bytes that are none by their digits", () => {
   expect(textOfName("%C3%BC%20b")).toBe("ü b");
   expect(textOfName("a%FF")).toBe("a\\xff");
+});
+
+test("different names are displayed differently", () => {
+  const displayed = {
+    "a b": "a b",
+    "a b ": "a b\\x20",
+    " a  b": "\\x20a\\x20\\x20b",
+    "a\u00a0b\u200b\u{e0001}": "a\\u00a0b\\u200b\\u{e0001}",
+    "\u202e": "\\u202e",
+    "\\u202e": "\\x5cu202e",
+    "\\xff": "\\x5cxff",
+    "\n": "\u240a",
+    "\u240a": "\\u240a",
+    "C:\\users 👩‍🚀 ❤️": "C:\\users 👩‍🚀 ❤️",
+  };
+  const names = Object.keys(displayed).map(nameOfText);
+  expect(names.map(displayedName)).toEqual(Object.values(displayed));
+  expect(displayedName("%FF")).toBe("\\xff");
 });
 
 test("any name survives an input field", () => {

@@ -1,4 +1,5 @@
 import type { JsonBytes } from "../../../api/answers/index.ts";
+import { visibleName } from "../text/visible.ts";
 /**
  * Names of keys. Keys may hold any bytes, so the page keeps them in the form that they have in URLs (`KeyName`), and
  * turns them into text only to show them.
@@ -56,6 +57,13 @@ export function exactText(bytes: Uint8Array): string | null {
 export function textOfName(name: KeyName): string {
   const text = exactText(bytesOfName(name));
   return text ?? hexEscaped(name);
+}
+
+/** Returns the form that is displayed, which differs for different names. */
+export function displayedName(name: KeyName): string {
+  const bytes = bytesOfName(name);
+  const text = exactText(bytes);
+  return text === null ? hexEscaped(nameOfBytes(bytes)) : visibleName(text);
 }
 
 function hexEscaped(name: KeyName): string {
