@@ -89,7 +89,7 @@ needs("linux", "bash").test.each([
     }
     ctl() { printf '"ClusterID" : ${status}\\n"MemberID" : 1\\n'; }
     peer_get() { printf 'X-Etcd-Cluster-Id: ${peer}\\r\\n'; }
-    hosts=(m1) snapshot=$BASH at="" bump=0 confirmed=yes id=1 ETCD_INITIAL_ADVERTISE_PEER_URLS=url
+    hosts=(m1) snapshot=$BASH at="" users="" bump=0 confirmed=yes id=1 ETCD_INITIAL_ADVERTISE_PEER_URLS=url
     restore`;
     expect(Bun.spawnSync(["bash", "-c", program]).exitCode).toBe(code);
   },
