@@ -1,5 +1,5 @@
 // The history of keys, on a member in the same process and in simulated time.
-import { expect, test } from "bun:test";
+import { expect, spyOn, test } from "bun:test";
 import { MemberWorld } from "../../server/testing/member-world.ts";
 import { EtcdClient, MemberCaller } from "../index.ts";
 import { connect, Kv } from "./index.ts";
@@ -55,6 +55,19 @@ memberTest("a history has several pages, and fails if a compaction cuts it short
   await kv.etcd.compact({ revision: value.entry.revision });
   expect(await codeOf(valuesOf(changes))).toBe("COMPACTED");
 });
+
+memberTest(
+  "later pages are requested only from the store that served the first",
+  async (_, world) => {
+    const caller = new MemberCaller(world.member.api, world.clock);
+    const kv = new Kv(new EtcdClient(Object.assign(caller, { observed: { generation: 7 } })));
+    for (const letter of "abcde") await kv.put("a", letter.repeat(600_000));
+    const unary = spyOn(caller, "unary");
+    await valuesOf(kv.history("a"));
+    const [first, ...later] = unary.mock.calls.map(([, , options]) => options.generation);
+    expect([first, new Set(later)]).toEqual([undefined, new Set([7])]);
+  },
+);
 
 memberTest("wrong arguments are rejected", async (kv) => {
   for (const date of [Date.now(), "2026-01-01", new Date(Number.NaN), undefined]) {

@@ -1,8 +1,6 @@
 import { expect, test } from "bun:test";
 import { METHODS, type MemberSample } from "../../api/index.ts";
-import { MetricsRegistry } from "../../base/metrics.ts";
 import { CODES, testMetrics } from "../testing/metrics-page.ts";
-import { expiryFamily, withoutClientNames } from "./certificates.ts";
 
 test("the page has etcd's families with the member's numbers", () => {
   const { source, render } = testMetrics();
@@ -164,14 +162,11 @@ test("only the listed labels exist, because anybody can read their values", () =
 });
 
 test("only a caller who may see keys sees the name of a client whose certificate expires", () => {
-  const family = expiryFamily(() => [
-    { side: "client", of: "certificate", time: 9 },
+  const { render } = testMetrics([
     { side: "client", of: "connected_certificate", client: "ingress", time: 5 },
   ]);
-  const registry = new MetricsRegistry();
-  registry.add(family);
-  expect(registry.render()).toContain('of="connected_certificate",client="ingress"} 5\n');
-  const page = [...registry.texts(withoutClientNames)].join("");
+  expect(render()).toContain('of="connected_certificate",client="ingress"} 5\n');
+  const page = render(false);
   expect(page).toContain('of="connected_certificate",client="#1"} 5\n');
-  expect(page).toContain('of="certificate"} 9\n');
+  expect(page).toMatch(/of="certificate"} \d/);
 });

@@ -85,7 +85,7 @@ function sampleSource(): MetricsSource & { counts: Record<string, number> } {
 }
 
 /** A page over numbers that are all different. */
-export function testMetrics() {
+export function testMetrics(clientExpiries = []) {
   const source = sampleSource();
   const instruments = new MemberInstruments();
   const kinds = { unary: "unary", server: "serverStream", bidi: "bidiStream" };
@@ -115,7 +115,10 @@ export function testMetrics() {
     probes,
     overdueListUses,
     hasUnusableTlsFiles: () => false,
-    certificateExpiries: () => [{ side: "client", of: "certificate", time: 1800000000 }],
+    certificateExpiries: () => [
+      { side: "client", of: "certificate", time: 1800000000 },
+      ...clientExpiries,
+    ],
     endedConnections: new EndedConnections().counts,
     tracedSpans: null,
   };
