@@ -2,6 +2,7 @@ import { expect, test } from "bun:test";
 import { ObjectStoreError } from "../../io/index.ts";
 import { FaultStore } from "../../io/testing/fault-store.ts";
 import { SimClock } from "../../io/testing/sim-clock.ts";
+import { joinStore } from "../shared/join.ts";
 import { TEST_TOOLS } from "../testing/archived-log.ts";
 import { ArchiveFiles } from "./archive-files.ts";
 import { ListingCheck } from "./listing-check.ts";
@@ -55,4 +56,12 @@ test("the test does not list a neighboring folder such as archives/ to its end",
   const check = new ListingCheck(store);
   await check.require("archive");
   expect(check.hasPassed).toBe(true);
+});
+
+test("a shared store is not created where its objects are not listed", async () => {
+  const { files } = setUp();
+  let writes = 0;
+  files.store.readVersion = async () => null;
+  files.store.replace = async () => (writes++ === 0 ? { version: "1" } : null);
+  await expect(joinStore(files)).rejects.toThrow("does not list the objects that it stores");
 });

@@ -1,7 +1,8 @@
 // Members of a new cluster find each other through another cluster, of cairn or of etcd.
 
-import { afterAll, expect } from "bun:test";
+import { afterAll, expect, test as quickTest } from "bun:test";
 import { mkdtempSync, rmSync } from "node:fs";
+import { createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { utf8 } from "../../../src/base/bytes.ts";
@@ -119,6 +120,30 @@ test.concurrent(
     ];
     await until(() => pair.every((member) => member.log().includes("discovery joined cluster")));
     client.close();
+  },
+  TEST_MS,
+);
+
+quickTest(
+  "a member checks its certificates before it contacts the registry",
+  async () => {
+    const contact = Promise.withResolvers<string>();
+    const registry = createServer((socket) => {
+      socket.destroy();
+      contact.resolve("contacted the registry");
+    });
+    await new Promise<void>((done) => registry.listen(0, "127.0.0.1", done));
+    const member = await joining(
+      "broken",
+      { endpoint: `127.0.0.1:${registry.address().port}` },
+      `--listen-metrics-urls=https://127.0.0.1:${await freePort()}`,
+      "--cert-file=/missing.crt",
+      "--key-file=/missing.key",
+    );
+    const outcome = await Promise.race([member.exited, contact.promise]);
+    registry.close();
+    expect(outcome).toBe(1);
+    expect(member.log()).toContain("/missing.crt");
   },
   TEST_MS,
 );

@@ -3,7 +3,8 @@ import { afterEach, expect, jest, spyOn, test } from "bun:test";
 
 // The page reads its address while its modules load.
 globalThis.location = { search: "", pathname: "/console" };
-const { deleteKey, writeKey } = await import("./writes.ts").finally(() => {
+const modules = Promise.all([import("./writes.ts"), import("../transfer/restore-key.ts")]);
+const [{ deleteKey, deletePrefix, writeKey }, { restoreKey }] = await modules.finally(() => {
   delete globalThis.location;
 });
 
@@ -49,4 +50,18 @@ test("the key of a lock is not written, unlike another key of its lease", async 
 test("a deletion succeeds even if the body of its response is cut off", async () => {
   respond(() => new Response('{"revis'));
   expect(await deleteKey("k", { revision: 5 })).toBe(5);
+});
+
+test("the restore of a value alone is conditional on the revision that was shown", async () => {
+  const fetch = respond(failure(412, "the key has changed"));
+  const plan = { before: { value: Buffer.from("old"), revision: 3 }, now: { revision: 7 } };
+  const restore = restoreKey("k", plan, false, new AbortController().signal);
+  await expect(restore).rejects.toMatchObject({ isConflict: true });
+  expect(fetch.mock.calls.map(([, { headers }]) => headers.get("If-Match"))).toEqual(["7"]);
+});
+
+test("the deletion of a prefix spares keys that were updated after they were shown", async () => {
+  const fetch = respond(() => Response.json({ revision: 9, deleted: 1 }));
+  await deletePrefix("p/", 7);
+  expect(fetch.mock.calls[0][0]).toEndWith("prefix&unchanged=7");
 });
