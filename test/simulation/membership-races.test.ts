@@ -12,6 +12,39 @@ test(
   Math.max(60_000, SEEDS * 1000),
 );
 
+test.each([
+  [false, true],
+  [true, false],
+])("the check counts a learner as a voter if it has promoted itself: %p", (autoPromote, isLeft) => {
+  const race = new MembershipRace(3, 1, { autoPromote });
+  const [follower] = race.followers;
+  const learner = race.startLearner();
+  race.quiet.rest(2000);
+  expect(race.crash([follower, "pause"], [learner, "losePower"])).toBe(isLeft);
+  expect(race.write() === null).toBe(isLeft);
+});
+
+test.each(["kill", "pause"])("the check counts a learner that is back after its %s", (crash) => {
+  const race = new MembershipRace(1, 1, { autoPromote: false });
+  const learner = race.startLearner();
+  race.checkProposals();
+  race.crash([learner, crash]);
+  race.quiet.rest(100);
+  expect(race.errorsOf(race.promote(race.leader, learner))).toEqual([errLearnerNotReady]);
+  race.recover();
+  expect(race.errorsOf(race.promote(race.leader, learner))).toEqual([null]);
+  expect(race.write()).toBeNull();
+});
+
+test("the check reports a change that costs the quorum", () => {
+  const race = new MembershipRace(3, 1, { strictReconfigCheck: false });
+  const [dead, healthy] = race.followers;
+  race.checkProposals();
+  race.crash([dead, "kill"]);
+  race.quiet.rest(100);
+  expect(() => race.errorsOf(race.remove(race.leader, healthy))).toThrow("proposed to remove");
+});
+
 test("two of three simultaneous additions succeed", () => {
   const race = new MembershipRace(3);
   const errors = race.errorsOf(...race.voters.map((member) => race.add(member)));
@@ -53,7 +86,7 @@ test.each([
   [true, errUnhealthy],
   [false, null],
 ])("a voter with a hung disk does not count, if the check is strict: %p", (isStrict, error) => {
-  const race = new MembershipRace(3, 1, isStrict);
+  const race = new MembershipRace(3, 1, { strictReconfigCheck: isStrict });
   const [stuck, healthy] = race.followers;
   stuck.disk.stall(60_000);
   expect(race.write()).toBeNull();

@@ -17,16 +17,20 @@ const isQuorum = (voters, isUp) => voters.filter(isUp).length > voters.length / 
 
 export class MembershipRace {
   readonly quiet: QuietCluster;
-  /** When each member crashed. */
+  /** When each member that is still down crashed. */
   readonly #crashedMs = new Map();
   /** When each change was first requested, by its kind and its member's URL or ID. */
   readonly #requestedMs = new Map();
   #urlCount = 0;
   #hasGrownFromOne = false;
 
-  constructor(size, seed = 1, strictReconfigCheck = true) {
+  constructor(size, seed = 1, overrides = {}) {
     const timing = { electionTimeoutMs: 1000, heartbeatIntervalMs: 100 };
-    this.quiet = new QuietCluster(size, { ...timing, strictReconfigCheck }, seed);
+    this.quiet = new QuietCluster(
+      size,
+      { ...timing, strictReconfigCheck: true, ...overrides },
+      seed,
+    );
     this.quiet.start();
     this.quiet.rest(SETTLE_MS);
   }
@@ -56,30 +60,46 @@ export class MembershipRace {
       (via) => this.promote(via, learner ?? via),
       (via) => this.transfer(this.leader ?? via, pick()),
     ];
-    for (const { member } of cluster.members) this.#checkProposals(member.node.raft);
+    this.checkProposals();
     // Without a later crash, nothing but the commands can cost the quorum.
     const hasLateCrash = random.chance(0.5);
-    const crash = () => this.#crash(pick(), CRASHES[random.below(CRASHES.length)]);
-    for (let count = random.below(3); count > 0; count--) crash();
-    const isUp = (member) => !this.#crashedMs.has(member);
-    const founders = cluster.members.filter((member) => member !== learner);
-    const hadQuorum = isQuorum(founders, isUp);
+    const drawCrash = () => [pick(), CRASHES[random.below(CRASHES.length)]];
+    const hadQuorum = this.crash(...Array.from({ length: random.below(3) }, drawCrash));
     this.quiet.rest(FLIGHT_MS + random.below(random.chance(0.7) ? 100 : 3000));
     const spreadMs = random.chance(0.5) ? 1 : 1500;
     for (let count = 2 + random.below(4); count > 0; count--)
       world.after(random.below(spreadMs), () => commands[random.below(commands.length)](pick()));
-    if (hasLateCrash) world.after(random.below(spreadMs + 300), crash);
+    if (hasLateCrash) world.after(random.below(spreadMs + 300), () => this.#crash(...drawCrash()));
     this.#rest(10_000);
     if (this.#hasGrownFromOne) return;
     if (hadQuorum && !hasLateCrash) this.#demandWrite("beside the crashed members");
+    this.recover();
+    this.#demandWrite("after all members have returned");
+  }
+
+  /** Takes pairs of a member and a kind of crash, and returns whether a quorum of the voters is left. */
+  crash(...crashes): boolean {
+    // With --auto-promote, a member that joined as a learner may be a voter by now.
+    const { voters } = this;
+    for (const [member, kind] of crashes) this.#crash(member, kind);
+    return isQuorum(voters, (member) => !this.#crashedMs.has(member));
+  }
+
+  /** Brings the crashed members back. They count again, because a learner may now promote itself. */
+  recover(): void {
     for (const member of this.#crashedMs.keys()) {
       if (member.isUp) member.resume();
       else member.start();
       // A member that was removed meanwhile exits when it returns.
       member.isRetired = true;
     }
+    this.#crashedMs.clear();
     this.#rest(SETTLE_MS);
-    this.#demandWrite("after all members have returned");
+  }
+
+  /** Reports each change that a running member proposes from now on, if it costs the quorum. */
+  checkProposals(): void {
+    for (const { member } of this.quiet.cluster.members) this.#checkProposals(member.node.raft);
   }
 
   startLearner() {
