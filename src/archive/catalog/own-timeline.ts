@@ -130,6 +130,19 @@ export function clusterTimelines(catalog: Catalog, clusterId: bigint, own: strin
   return [...lineage, ...rivals];
 }
 
+/**
+ * Returns the timeline of the cluster that began the archive, after any gaps, or null if the records do not show
+ * exactly one. While no timeline is current, its member may mark it at any moment.
+ */
+export function foundingTimeline(catalog: Catalog): string | null {
+  const ancestries = catalog.names
+    .map((name) => ancestryOf(catalog, name))
+    .filter((ancestry) => catalog.timelines.get(ancestry.at(-1)!)?.origin === "first");
+  const continued = ancestries.flatMap((ancestry) => ancestry.slice(1));
+  const heads = ancestries.map(([head]) => head!).filter((head) => !continued.includes(head));
+  return heads.length === 1 ? heads[0]! : null;
+}
+
 export interface Candidate {
   readonly timeline: string;
   /** First object of the timeline; null if the member has never read it. */

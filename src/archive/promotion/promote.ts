@@ -3,14 +3,17 @@ import { ObjectStoreError, pause } from "../../io/index.ts";
 import { checkKeys } from "../catalog/check-keys.ts";
 import { settleCopies } from "../catalog/copies.ts";
 import {
+  type CurrentTimeline,
   howToSettle,
   markCurrent,
   readCurrent,
   retireTimeline,
   successorOf,
 } from "../catalog/current-timeline.ts";
+import { foundingTimeline } from "../catalog/own-timeline.ts";
+import { readCatalog } from "../catalog/read-catalog.ts";
 import type { ArchiveFiles } from "../format/archive-files.ts";
-import { ArchiveProblem, noSuchTimeline } from "../format/archive-problem.ts";
+import { ArchiveProblem, noSuchTimeline, unlessDamaged } from "../format/archive-problem.ts";
 import { findCorruption } from "../restore/verify.ts";
 import { beginEpoch, type Instance, LEASE_MARGIN } from "../timeline/begin-epoch.ts";
 import { hasDatabase } from "../timeline/find-moment.ts";
@@ -37,9 +40,9 @@ export async function promoteTimeline(
   }
   await checkKeys(archive, timeline);
   await archive.prepare();
-  const current = await readCurrent(archive);
+  const marked = await readCurrent(archive);
   const { moments, missing } = await surveyTimeline(archive, timeline);
-  if (current?.timeline !== timeline) {
+  if (marked?.timeline !== timeline) {
     // A rollback has just written its timeline.
     const problem = missing ?? (isPromotion ? await findCorruption(archive, timeline) : null);
     if (problem !== null) {
@@ -47,18 +50,20 @@ export async function promoteTimeline(
     }
   }
   const end = await endOfTimeline(archive, timeline);
+  const { current, previous } =
+    marked === null
+      ? await markFoundingTimeline(archive, timeline)
+      : { current: marked, previous: marked.timeline || null };
   if (successorOf(end) !== "") {
     // Clients have seen the revisions of the timelines that replaced this one.
     const revisionBump =
-      (await safeRevision(archive, current?.timeline || timeline)) -
-      (moments?.newest.revision ?? 0);
+      (await safeRevision(archive, previous ?? timeline)) - (moments?.newest.revision ?? 0);
     await beginEpoch(archive, instance, end, {
       keepsRevision: true,
       revisionBump,
       check: () => {},
     });
   }
-  const previous = current?.timeline || null;
   try {
     if (previous !== null && previous !== timeline) {
       await retireTimeline(archive, instance, previous, { successor: timeline, isPromotion });
@@ -78,6 +83,25 @@ export async function promoteTimeline(
     );
   }
   throw new ArchiveProblem("another process changed the current timeline at the same time");
+}
+
+/**
+ * A member marks the first timeline as current only after it has begun to serve, and a faulty store delays that. Makes
+ * up for the missing mark, so that a promotion ends that timeline like any other and its past stays restorable.
+ */
+async function markFoundingTimeline(
+  archive: ArchiveFiles,
+  promoted: string,
+): Promise<{ current: CurrentTimeline | null; previous: string | null }> {
+  const founding = foundingTimeline(await readCatalog(archive));
+  const isOther = founding !== null && founding !== promoted;
+  const end = isOther ? await unlessDamaged(findEnd(archive, founding)) : null;
+  // A timeline with a successor was replaced before, and the records of that change have been lost.
+  if (end === null || successorOf(end) !== "") return { current: null, previous: null };
+  // A timeline that cannot be restored is never marked, but its member must stop all the same.
+  if (await hasDatabase(archive, end.timeline)) await markCurrent(archive, null, end.timeline);
+  const current = await readCurrent(archive);
+  return { current, previous: current?.timeline || end.timeline };
 }
 
 /** Returns a revision above all that clients may have seen, although a member still writes `timeline`. */

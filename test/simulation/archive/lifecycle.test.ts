@@ -294,3 +294,26 @@ test("a replaced member serves no read once the promotion has returned", () =>
     },
     { isSynced: true },
   ));
+
+test("a promotion ends the first timeline although its member has yet to mark it as current", () =>
+  runScenario("backup", async (run) => {
+    // The member repeats a slow request.
+    for (let count = 0; count < 8; count++) void run.delay(/^create current\//, 9000);
+    const old = await run.start();
+    const key = await run.write(old);
+    const earlierMs = await run.quiet(2400);
+    await run.write(old);
+    const copy = await run.startCopy();
+    const timeline = copy.timeline();
+    await run.stop(copy);
+    const upload = run.delay(/^create \S+\/log\//, 1000);
+    const late = await run.fleet.clients.write(old);
+    await upload;
+    expect(await run.objects(/^current\//)).toEqual([]);
+    await run.restores.promote(timeline, copy.startMs);
+    await run.quiet(3000);
+
+    expect((await run.latest()).keys).not.toContain(late!.key);
+    expect(old.isReplaced).toBe(true);
+    expect(await run.keysAt(earlierMs)).toEqual([key]);
+  }));
