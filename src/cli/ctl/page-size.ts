@@ -1,6 +1,5 @@
 /** Reads pages whose number of keys shrinks when the member rejects a response as too large for its memory. */
-import type { RangeResponse } from "../../api/index.ts";
-import { failureOfMessage } from "../../transfer/index.ts";
+import { type RangeResponse, RESPONSE_TOO_LARGE } from "../../api/index.ts";
 
 const REDUCTION = 4;
 
@@ -18,7 +17,7 @@ export class PageSize {
       try {
         return await range(limit);
       } catch (error) {
-        if (limit === 1 || failureOfMessage((error as Error).message) !== "tooLarge") throw error;
+        if (limit === 1 || !(error as Error).message.includes(RESPONSE_TOO_LARGE)) throw error;
         this.#keys = Math.ceil(limit / REDUCTION);
       }
     }
