@@ -12,6 +12,9 @@ import {
 } from "../../support/reference-etcd.ts";
 import { until } from "../../support/until.ts";
 
+/** etcd may drop a membership change that closely follows another without a response, so a retry needs time. */
+const ATTEMPT_MS = WAIT_MS / 4;
+
 export class TwoMembers {
   readonly kind: MemberKind;
   first: Member;
@@ -77,7 +80,7 @@ export class TwoMembers {
   async post({ url }: Member, path: string, request: object): Promise<string> {
     const options = { method: "POST", body: JSON.stringify(request), keepalive: false };
     try {
-      const signal = AbortSignal.timeout(WAIT_MS);
+      const signal = AbortSignal.timeout(ATTEMPT_MS);
       return await (await fetch(`${url}/v3/${path}`, { ...options, signal })).text();
     } catch (error) {
       return String(error);
