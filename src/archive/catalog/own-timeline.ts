@@ -132,7 +132,7 @@ export function clusterTimelines(catalog: Catalog, clusterId: bigint, own: strin
 
 /**
  * Returns the timeline of the cluster that began the archive, after any gaps, or null if the records do not show
- * exactly one. While no timeline is current, its member may mark it at any moment.
+ * exactly one. If no timeline is current yet, that cluster may still make its own current.
  */
 export function foundingTimeline(catalog: Catalog): string | null {
   const ancestries = catalog.names

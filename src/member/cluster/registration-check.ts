@@ -1,6 +1,6 @@
 /**
  * Checks a member before it registers at a discovery service. A registration keeps one of the new cluster's places
- * for good, even if the member then fails to start and is given another address.
+ * permanently, even if the member then fails to start and is given another address.
  */
 import { isArchiveError } from "../../archive/index.ts";
 import { BunClock } from "../../io/bun/index.ts";
