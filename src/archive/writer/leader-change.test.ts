@@ -1,6 +1,7 @@
 // A member that becomes the leader must continue its cluster's timeline, instead of taking itself for a restored copy.
 
 import { expect, spyOn, test } from "bun:test";
+import { pause } from "../../io/index.ts";
 import { readCurrent } from "../catalog/current-timeline.ts";
 import { ArchiveFixture } from "../testing/archive-fixture.ts";
 import { ArchivingMember } from "../testing/archived-log.ts";
@@ -94,4 +95,49 @@ test("a stop completes a first base that has later entries than the stop", async
   fixture.write(member);
   const [loss] = await Promise.all([member.archiver.stop(8000), log.advance(8000)]);
   expect(loss).toBeNull();
+});
+
+test("the stop of a follower ends a check of the archive that is waiting for the leader", async () => {
+  const { fixture, log, leader } = await archivingLeader();
+  fixture.write(leader);
+  await log.advance(5000);
+  const follower = Object.assign(new ArchivingMember(log), { appliedIndex: 1 });
+  spyOn(follower, "hasLeader").mockReturnValue(true);
+  spyOn(follower, "catchUp").mockReturnValue(new Promise(() => {}));
+  await log.advance(2000);
+  expect(follower.archiver.position()).toBeNull();
+  const [loss] = await Promise.all([follower.archiver.stop(1000), log.advance(1000)]);
+  expect(loss).toBeNull();
+});
+
+test("a stopping leader that finds its successor's entries waits for a quorum only while it leads", async () => {
+  const { fixture, log, leader } = await archivingLeader();
+  spyOn(leader, "catchUp").mockReturnValue(new Promise(() => {}));
+  const successor = Object.assign(new ArchivingMember(log), { isLeading: true });
+  fixture.write(successor);
+  fixture.write(successor);
+  await log.advance(5000);
+  leader.appliedIndex = 2;
+  const stopped = leader.archiver.stop(3000);
+  await log.advance(2000);
+  expect(leader.archiver.loss()).not.toBeNull();
+  leader.isLeading = false;
+  await log.advance(1000);
+  expect(await stopped).toBeNull();
+});
+
+test("a stopping follower waits for a slow leader to tell a copy's timeline from its own", async () => {
+  const { fixture, log, leader } = await archivingLeader();
+  leader.isLeading = false;
+  spyOn(leader, "catchUp").mockImplementation(() => pause(log.clock, 1000).then(() => true));
+  const copy = Object.assign(new ArchivingMember(log, null, { mustFork: true }), {
+    isLeading: true,
+  });
+  fixture.write(leader, copy);
+  fixture.write(copy);
+  await log.advance(5000);
+  expect(await log.files.timelines()).toHaveLength(2);
+  const [loss] = await Promise.all([leader.archiver.stop(3000), log.advance(3000)]);
+  expect(loss).toBeNull();
+  expect(await fixture.archived()).toBe(2);
 });

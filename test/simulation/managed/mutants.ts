@@ -297,6 +297,18 @@ const SCRIPTED: readonly [name: string, file: string, test: string, edit: Edit][
     "the join secrets",
     edit("peer/connection/join-secret.ts", "if (this.#isDone) return rest;", "return rest;"),
   ],
+  [
+    "a stop waits for a leader that an earlier check of the archive has asked",
+    "test/simulation/managed/sleep.test.ts",
+    "followers record their stop",
+    edit("archive/writer/log-steps.ts", "state.stop !== null && !isWriter(options)", "false"),
+  ],
+  [
+    "a follower that stops never waits for its leader",
+    "src/archive/writer/leader-change.test.ts",
+    "a stopping follower waits for a slow leader",
+    edit("archive/writer/log-steps.ts", "if (this.#isFollowerStop) return source.catchUp();", ""),
+  ],
 ];
 
 export const managedMutants: readonly Incident[] = [
