@@ -58,7 +58,7 @@ export function counterSearch(
   values: readonly number[],
   amount: number,
 ): TxnRequestInit {
-  const { VALUE: target } = CompareCompareTarget;
+  const target = CompareCompareTarget.VALUE;
   const search = (texts: readonly string[]): TxnRequestInit => {
     const half = texts.length >> 1;
     const middle = texts[half]!;
