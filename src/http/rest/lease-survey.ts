@@ -103,6 +103,7 @@ function* hasOnlyKeysIn({ member }: Call, id: bigint, spans: readonly Span[]): S
   for (const key of member.keysOfLease(id)) {
     if (!isInSpans(key, spans)) return false;
     hasKeys = true;
+    budget.spend(0.125);
     if (budget.isSpent()) yield;
   }
   return hasKeys;
