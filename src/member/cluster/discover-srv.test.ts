@@ -171,10 +171,31 @@ test("a broken search domain does not end the lookup", async () => {
   expect(found).toBe(`n1=${OWN_URL}`);
 });
 
-test("a failed lookup of one service stops only a member that would be alone", async () => {
-  const alone = await discover({ [HTTPS]: null, [HTTP]: [OWN] }, [OWN_URL]);
+test("name servers that fail for every unknown name stop only a member that would be alone", async () => {
+  const only = (targets) => new Proxy({}, { get: (_, name) => (name === HTTP ? targets : null) });
+  const alone = await discover(only([OWN]), [OWN_URL]);
   expect(alone.found.failure).toMatch(/^found no other member.*server misbehaving/);
   server?.close();
-  const { found } = await discover({ [HTTPS]: null, [HTTP]: ALL }, [OWN_URL]);
+  const { found } = await discover(only(ALL), [OWN_URL]);
   expect(sorted(found)).toHaveLength(3);
+});
+
+test("with other name servers, a founder needs the records of both services", async () => {
+  const records = { [HTTPS]: null, [HTTP]: ALL };
+  const founder = await discover(records, [OWN_URL]);
+  expect(founder.found.failure).toMatch(/_etcd-server-ssl.*server misbehaving/);
+  server?.close();
+  const { found } = await discover(records, [OWN_URL], { isJoining: true });
+  expect(sorted(found)).toHaveLength(3);
+});
+
+test("a lookup that has failed for a moment is repeated", async () => {
+  let isBack = false;
+  const get = (_, name) => {
+    if (name === HTTPS) return isBack ? [[1, "127.0.0.1"]] : null;
+    isBack = true;
+    return name === HTTP ? ALL : undefined;
+  };
+  const { found } = await discover(new Proxy({}, { get }), [OWN_URL]);
+  expect(found).toContain("https://127.0.0.1:1");
 });
