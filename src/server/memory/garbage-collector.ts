@@ -58,9 +58,11 @@ const RECHECK_PAUSE = 100;
 const RESPONSE_RECHECK_MS = 200;
 const RESPONSE_RECHECK_PAUSE = 10;
 /**
- * A load leaves about 10 MiB of compiled code. A store of `open` discards it if less than SCARCE_BYTES are free after a
- * collection, and the process has grown by REGROWN_BYTES since it last did so.
+ * A load leaves about CODE_BYTES of compiled code, and a single compilation takes up to 7 MiB, in the program too. If
+ * less than SCARCE_BYTES are free after a collection, a store of `open` therefore stops compiling until its code fits
+ * again. It also discards that code if the process has grown by REGROWN_BYTES since it last did so.
  */
+const CODE_BYTES = 10 * MIB;
 const SCARCE_BYTES = 18 * MIB;
 const REGROWN_BYTES = 4 * MIB;
 
@@ -96,6 +98,7 @@ export class GarbageCollector {
   #youngBytes = 0;
   /** Lowest memory use since the compiled code was last discarded. */
   #discardedBytes = Number.POSITIVE_INFINITY;
+  #isCompilerPaused = false;
   /** Garbage that long work may have left since the last such collection. */
   #sliceGarbageBytes = 0;
   /** Size of the log entries that the current run of writes has left behind. */
@@ -120,6 +123,7 @@ export class GarbageCollector {
   ): number {
     this.leftBytes = Math.min(this.leftBytes, bytes);
     this.#discardedBytes = Math.min(this.#discardedBytes, bytes);
+    if (ofStore !== undefined) this.#resumeCompilerIfRoom(ofStore);
     // Other processes may fill the group permanently, so only growth justifies a collection for it.
     const helpsGroup =
       bytes >= inGroup.nearBytes &&
@@ -209,9 +213,17 @@ export class GarbageCollector {
 
   #discardCodeIfScarce({ limitBytes }: MemoryMarks): void {
     if (limitBytes - this.leftBytes >= SCARCE_BYTES) return;
+    this.#isCompilerPaused = true;
+    this.#memory.pauseCompiler?.(true);
     if (this.leftBytes - this.#discardedBytes < REGROWN_BYTES) return;
     this.#discardedBytes = this.leftBytes;
     this.#memory.discardCode?.();
+  }
+
+  #resumeCompilerIfRoom({ limitBytes }: MemoryMarks): void {
+    if (!this.#isCompilerPaused || limitBytes - this.leftBytes < SCARCE_BYTES + CODE_BYTES) return;
+    this.#isCompilerPaused = false;
+    this.#memory.pauseCompiler?.(false);
   }
 
   #collectYoung(): void {
