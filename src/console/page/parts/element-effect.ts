@@ -1,15 +1,17 @@
-import { type RefObject, useEffect } from "hono/jsx/dom";
+import { type RefObject, useLayoutEffect } from "hono/jsx/dom";
 
 /**
- * Runs an effect on an element if it is still on the page. Hono runs effects with the next frame, even those of a
- * component that has been removed by then, and an error in one of them skips the others.
+ * Runs an effect on an element as soon as it is on the page, and before the next key is handled. Hono runs layout
+ * effects before it has attached a new element, and other effects only with the next frame.
  */
 export function useElementEffect<Target extends Element>(
   ref: RefObject<Target | null>,
   effect: (element: Target) => void,
   dependencies: readonly unknown[],
 ): void {
-  useEffect(() => {
-    if (ref.current !== null) effect(ref.current);
+  useLayoutEffect(() => {
+    queueMicrotask(() => {
+      if (ref.current?.isConnected) effect(ref.current);
+    });
   }, dependencies);
 }
