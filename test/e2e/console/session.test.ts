@@ -65,6 +65,21 @@ describeInBrowser("the console's users", (browser) => {
     }
   });
 
+  test("a logout works in a browser that denies the page its storage", async () => {
+    await using tab = await openTab(browser(), member.url);
+    await tab.page.addInitScript(() => {
+      const deny = () => {
+        throw new DOMException("Access is denied.", "SecurityError");
+      };
+      Object.defineProperty(window, "sessionStorage", { get: deny });
+    });
+    await tab.open("/keys?key=team/notes");
+    await tab.logIn("tom", "word");
+    await tab.see("private");
+    await tab.press("Log out");
+    await tab.page.getByLabel("Password").waitFor();
+  });
+
   test("consoles below two paths of one origin do not share a login", async () => {
     const tokens = new Set<string | null>();
     await using proxy = Bun.serve({

@@ -47,8 +47,13 @@ export function keepUserState(name: string, value: object | null): boolean {
   }
 }
 
+/** Returns no keys if the storage is disabled. */
 function storageKeys(start: string): string[] {
-  return Object.keys(sessionStorage).filter((key) => key.startsWith(SCOPE + start));
+  try {
+    return Object.keys(sessionStorage).filter((key) => key.startsWith(SCOPE + start));
+  } catch {
+    return [];
+  }
 }
 
 const [stored = null] = readUserState<Login>("login");
