@@ -1,13 +1,13 @@
 /** Shows earlier states, and how to restore them. */
 import type { ArchiveOverview } from "../../../api/answers/index.ts";
 import { Findings } from "../overview/findings.tsx";
+import { Command } from "../parts/command.tsx";
 import { Shown } from "../parts/states.tsx";
 import { type Cluster, useCluster } from "../state/cluster.ts";
 import { useMay } from "../state/permissions.ts";
 import { getJson } from "../state/requests.ts";
 import { useData } from "../state/use-data.ts";
 import { countText, spanText } from "../text/format.ts";
-import { Command } from "./command.tsx";
 import { Copy } from "./copy.tsx";
 import { Moments } from "./moments.tsx";
 

@@ -2,9 +2,9 @@
 import { useState } from "hono/jsx/dom";
 import type { ArchiveOverview } from "../../../api/answers/index.ts";
 import { byteSizeText } from "../../../base/byte-size.ts";
+import { Command } from "../parts/command.tsx";
 import { Moment } from "../parts/moment.tsx";
 import { commandTime, countText, exactTime, spanText } from "../text/format.ts";
-import { Command } from "./command.tsx";
 
 type Timeline = ArchiveOverview["timelines"][number];
 type Proof = NonNullable<Timeline["lastProof"]>;

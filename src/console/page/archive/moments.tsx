@@ -1,8 +1,9 @@
 /** Links a time to the changes since then. */
 import { useRef, useState } from "hono/jsx/dom";
-import { LastDeletion } from "../keys/past.tsx";
 import { useAction } from "../parts/action.ts";
+import { Compacted } from "../parts/compacted.tsx";
 import { prefixAddress } from "../parts/key-link.tsx";
+import { LastDeletion } from "../parts/last-deletion.tsx";
 import { ProblemNote } from "../parts/states.tsx";
 import { goTo } from "../state/address.ts";
 import { inputOfName, type KeyName, nameOfInput } from "../state/key-name.ts";
@@ -11,7 +12,6 @@ import { ownPrefixes, useMay } from "../state/permissions.ts";
 import { Problem } from "../state/requests.ts";
 import { useConnection } from "../state/status.ts";
 import { commandTime } from "../text/format.ts";
-import { Compacted } from "./compacted.tsx";
 
 const SPANS = [
   [600, "10 minutes ago"],

@@ -10,6 +10,7 @@ import { ROOT } from "../state/address.ts";
 import { type KeyName, nameOfInput } from "../state/key-name.ts";
 import type { TreeEntry, TreePage } from "../state/keys.ts";
 import { useConnection } from "../state/status.ts";
+import { isOnlyPage } from "../state/use-pages.ts";
 import { countOf, countText } from "../text/format.ts";
 import { SeparatorChoice } from "./separator-choice.tsx";
 import { useTree } from "./use-tree.ts";
@@ -18,7 +19,7 @@ export function Contents({ prefix }: { readonly prefix: KeyName }) {
   const { status } = useConnection();
   const [find, setFind] = useState<string | null>(null);
   const tree = useTree(prefix + nameOfInput(find ?? ""));
-  const isAll = tree.position.showPrevious === null && tree.position.showNext === null;
+  const isAll = isOnlyPage(tree.position);
   const permissions = prefix === "" ? status?.permissions : undefined;
   return (
     <>

@@ -1,7 +1,7 @@
 /** Shows the changes below a prefix since an earlier state, and restores it. */
 import { useState } from "hono/jsx/dom";
-import { Compacted } from "../archive/compacted.tsx";
-import { keyAddress, NameText, prefixAddress } from "../parts/key-link.tsx";
+import { Compacted } from "../parts/compacted.tsx";
+import { keyAddress, NameText } from "../parts/key-link.tsx";
 import { List } from "../parts/paged-list.tsx";
 import { Shown } from "../parts/states.tsx";
 import type { Column } from "../parts/table.tsx";
@@ -9,7 +9,7 @@ import { type KeyName, textOfName } from "../state/key-name.ts";
 import { type ChangeSince, changesSince } from "../state/past.ts";
 import { useMay } from "../state/permissions.ts";
 import { useData } from "../state/use-data.ts";
-import { lastDeletion, useWrites } from "../state/writes.ts";
+import { useWrites } from "../state/writes.ts";
 import { countOf, countText, exactTime } from "../text/format.ts";
 import { PrefixRestoreDialog } from "./restore-dialog.tsx";
 
@@ -94,20 +94,5 @@ function WayBack({ prefix, changes, revision }: WayBackProps) {
         />
       )}
     </div>
-  );
-}
-
-/** Leads back to the prefix that the user has last deleted, if it is below this one. */
-export function LastDeletion({ below }: { readonly below: KeyName }) {
-  const deletion = lastDeletion.use();
-  if (!deletion?.prefix.startsWith(below)) return null;
-  const { prefix, revision } = deletion;
-  return (
-    <p class="note">
-      You deleted <NameText name={prefix} /> after revision {countText(revision)}.{" "}
-      <a href={prefixAddress(prefix, { revision: String(revision) })}>
-        Show what has changed since
-      </a>
-    </p>
   );
 }

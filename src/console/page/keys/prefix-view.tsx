@@ -1,6 +1,7 @@
 /** Shows the number and size of the keys below a prefix, and how they change. */
 import { useState } from "hono/jsx/dom";
 import { prefixAddress } from "../parts/key-link.tsx";
+import { LastDeletion } from "../parts/last-deletion.tsx";
 import { ReadOnlyNote } from "../parts/states.tsx";
 import { Tabs } from "../parts/tabs.tsx";
 import type { Fields } from "../state/address.ts";
@@ -12,7 +13,7 @@ import { Contents } from "./contents.tsx";
 import { PrefixDeletion } from "./deletion.tsx";
 import { NewKey } from "./editor.tsx";
 import { Live } from "./live.tsx";
-import { LastDeletion, Past } from "./past.tsx";
+import { Past } from "./past.tsx";
 
 interface PrefixViewProps {
   readonly prefix: KeyName;

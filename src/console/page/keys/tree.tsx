@@ -9,6 +9,7 @@ import { goTo } from "../state/address.ts";
 import { childOf, type KeyName } from "../state/key-name.ts";
 import type { TreeEntry } from "../state/keys.ts";
 import { useSeparators } from "../state/separators.ts";
+import { isOnlyPage } from "../state/use-pages.ts";
 import { countText } from "../text/format.ts";
 import { useTree } from "./use-tree.ts";
 import { walkItems } from "./walk-items.ts";
@@ -40,7 +41,6 @@ function Branch(props: BranchProps) {
   if (data === undefined) return <p class="waiting">Loading keys …</p>;
   const { entries } = data;
   const { showPrevious, showNext } = position;
-  const isAll = showPrevious === null && showNext === null;
   const step = (label: string, show: (() => void) | null) =>
     show !== null && (
       <button
@@ -54,7 +54,7 @@ function Branch(props: BranchProps) {
         {label} <small>({positionText(position, "key")})</small>
       </button>
     );
-  const far = isAll ? null : farEntry(prefix, entries, selected, separators);
+  const far = isOnlyPage(position) ? null : farEntry(prefix, entries, selected, separators);
   return (
     <>
       {step("Previous", showPrevious)}

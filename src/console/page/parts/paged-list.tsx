@@ -1,6 +1,6 @@
 /** Every list that can be long shows one page, says how much there is, and leads to the rest. */
 import { type Child, useRef, useState } from "hono/jsx/dom";
-import type { Pages, Position } from "../state/use-pages.ts";
+import { isOnlyPage, type Pages, type Position } from "../state/use-pages.ts";
 import { countOf, countText, pluralOf } from "../text/format.ts";
 import { Shown } from "./states.tsx";
 import { type Column, Table } from "./table.tsx";
@@ -9,11 +9,13 @@ const PAGE_ROWS = 50;
 const PAUSE_MS = 200;
 
 /** Returns a text such as "51–100 of 1,011 users". */
-export function positionText({ skipped, size, total, showNext }: Position, noun: string): string {
+export function positionText(position: Position, noun: string): string {
+  const { skipped, size, total, showNext } = position;
   const last = skipped + size;
-  const isWhole = skipped === 0 && showNext === null;
   const part =
-    isWhole || size === 0 ? countText(size) : `${countText(skipped + 1)}–${countText(last)}`;
+    isOnlyPage(position) || size === 0
+      ? countText(size)
+      : `${countText(skipped + 1)}–${countText(last)}`;
   const atLeast = total === undefined && showNext !== null ? "more than " : "";
   return `${part} of ${atLeast}${countOf(total ?? last, noun)}`;
 }
@@ -29,8 +31,8 @@ function Pager({ position, noun }: { readonly position: Position; readonly noun:
   return (
     <div class="pager">
       <span class="note">{positionText(position, noun)}</span>
-      {(showPrevious ?? showNext) && button("Previous", showPrevious)}
-      {(showPrevious ?? showNext) && button("Next", showNext)}
+      {!isOnlyPage(position) && button("Previous", showPrevious)}
+      {!isOnlyPage(position) && button("Next", showNext)}
     </div>
   );
 }
@@ -97,9 +99,10 @@ export function List<Row>({
   title,
   noun,
   rows,
+  columns,
   textOf,
+  empty,
   pageRows = PAGE_ROWS,
-  ...table
 }: ListProps<Row>) {
   const [{ find, start }, setState] = useState({ find: null as string | null, start: 0 });
   const wanted = find?.toLowerCase();
@@ -126,11 +129,7 @@ export function List<Row>({
           />
         )}
       </div>
-      <Table
-        rows={shown}
-        columns={table.columns}
-        empty={wanted ? "Nothing matches." : table.empty}
-      />
+      <Table rows={shown} columns={columns} empty={wanted ? "Nothing matches." : empty} />
       <Pager position={position} noun={noun} />
     </section>
   );

@@ -23,15 +23,9 @@ export function ProblemNote({ text }: { readonly text: string }) {
   );
 }
 
-type FreshnessProps = Pick<Loaded<unknown>, "freshness"> &
-  Partial<Pick<Loaded<unknown>, "loadedMs" | "problem">>;
-
 /** Says why a view is not current. Missing permissions are not errors. */
-export function FreshnessNote({
-  of: { freshness, loadedMs, problem },
-}: {
-  readonly of: FreshnessProps;
-}) {
+export function FreshnessNote({ of }: { readonly of: Loaded<unknown> }) {
+  const { freshness, loadedMs, problem } = of;
   if (freshness.state === "current") return null;
   const { state, reason } = freshness;
   if (problem?.isDenied) return <p class="empty">{reason}</p>;

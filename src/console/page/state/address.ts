@@ -1,5 +1,5 @@
 /** Keeps the whole state of the page in its address, so that reload, back and links work. */
-import { bytesOfName, nameOfBytes } from "./key-name.ts";
+import { bytesOfName, nameOfBytes, queryValue } from "./key-name.ts";
 import { createStore } from "./store.ts";
 
 /** Path of the member. A proxy may add a prefix. */
@@ -33,9 +33,7 @@ function changed(): void {
 export function addressOf(view: string, fields: Fields = {}): string {
   const query = Object.entries(fields)
     .filter(([, value]) => value !== undefined)
-    .map(([name, value]) =>
-      value === "" ? name : `${name}=${value!.replaceAll("&", "%26").replaceAll("+", "%2B")}`,
-    );
+    .map(([name, value]) => (value === "" ? name : `${name}=${queryValue(value!)}`));
   return `${BASE}${view && `/${view}`}${query.length > 0 ? `?${query.join("&")}` : ""}`;
 }
 

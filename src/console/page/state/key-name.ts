@@ -99,8 +99,12 @@ export function childOf(prefix: KeyName, name: KeyName, separators: string): Key
   return name.slice(0, Math.min(...ends));
 }
 
+/** Escapes the characters that a path may have, but that have a meaning in a query. */
+export function queryValue(name: KeyName): string {
+  return name.replaceAll("&", "%26").replaceAll("+", "%2B");
+}
+
 /** Returns a further field of a query, or "" without a value. */
 export function queryField(field: string, name: KeyName | undefined): string {
-  if (name === undefined) return "";
-  return `&${field}=${name.replaceAll("&", "%26").replaceAll("+", "%2B")}`;
+  return name === undefined ? "" : `&${field}=${queryValue(name)}`;
 }

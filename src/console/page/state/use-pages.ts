@@ -21,6 +21,11 @@ export interface Position {
   readonly showNext: (() => void) | null;
 }
 
+/** Returns whether a page has all items of its list. */
+export function isOnlyPage({ showPrevious, showNext }: Position): boolean {
+  return showPrevious === null && showNext === null;
+}
+
 export interface Pages<Data> extends Loaded<Data> {
   readonly position: Position;
 }

@@ -1,4 +1,4 @@
-import { CopyButton } from "../parts/copy-button.tsx";
+import { CopyButton } from "./copy-button.tsx";
 
 /** Shows a shell command below the sentence that explains it. */
 export function Command({ purpose, text }: { readonly purpose: string; readonly text: string }) {
