@@ -1,6 +1,7 @@
 import { expect, test } from "bun:test";
 import fc from "fast-check";
 import { errTimeout } from "../../api/index.ts";
+import { decodeCbor } from "../../base/cbor.ts";
 import { runs } from "../../io/testing/test-seed.ts";
 import {
   decodeError,
@@ -17,23 +18,18 @@ import {
 
 const leaseId = fc.bigInt({ min: -(2n ** 63n), max: 2n ** 63n - 1n });
 const seconds = fc.integer({ min: -1, max: 9_000_000_000 });
-const key = fc.uint8Array({ maxLength: 20 });
 
 test("what members ask and answer about leases comes back as it was", () => {
   fc.assert(
     fc.property(
       fc.array(leaseId),
       fc.array(seconds),
-      fc.array(fc.record({ id: leaseId, withKeys: fc.boolean() })),
-      fc.array(fc.record({ secondsLeft: seconds, secondsGranted: seconds, keys: fc.array(key) })),
-      (ids, left, queries, times) => {
+      fc.array(fc.record({ secondsLeft: seconds, secondsGranted: seconds })),
+      (ids, left, times) => {
         expect(decodeLeaseIds(encodeLeaseIds(ids))).toEqual(ids);
         expect(decodeSeconds(encodeSeconds(left))).toEqual(left);
-        expect(decodeTimesQueries(encodeTimesQueries(queries))).toEqual(queries);
-        const decoded = decodeTimes(encodeTimes(times));
-        expect(
-          decoded?.map((each) => ({ ...each, keys: each.keys.map((one) => [...one]) })),
-        ).toEqual(times.map((each) => ({ ...each, keys: each.keys.map((one) => [...one]) })));
+        expect(decodeTimesQueries(encodeTimesQueries(ids))).toEqual(ids);
+        expect(decodeTimes(encodeTimes(times))).toEqual(times);
       },
     ),
     { numRuns: runs(50) },
@@ -44,13 +40,18 @@ test("what members ask and answer about leases comes back as it was", () => {
   });
 });
 
+test("the messages about times have the fields that the previous release requires", () => {
+  expect(decodeCbor(encodeTimesQueries([5n]))).toEqual([[5n, false]]);
+  expect(decodeCbor(encodeTimes([{ secondsLeft: 1, secondsGranted: 2 }]))).toEqual([[1, 2, []]]);
+});
+
 test("other bytes are refused, and nothing is thrown", () => {
   const decoders = [decodeError, decodeLeaseIds, decodeSeconds, decodeTimes, decodeTimesQueries];
   const made = [
     encodeLeaseIds([1n, -1n]),
     encodeSeconds([5, 0]),
-    encodeTimesQueries([{ id: 5n, withKeys: true }]),
-    encodeTimes([{ secondsLeft: 1, secondsGranted: 2, keys: [new Uint8Array(3)] }]),
+    encodeTimesQueries([5n]),
+    encodeTimes([{ secondsLeft: 1, secondsGranted: 2 }]),
   ];
   for (const [i, bytes] of made.entries()) {
     for (const [j, decode] of decoders.slice(1).entries()) {

@@ -4,14 +4,13 @@
  *
  *   lease-renew          [id, ...]                  -> [seconds, ...] in the same order; 0 for no such lease, -1 for
  *                                                      an expired one that is being revoked
- *   lease-time-to-live   [[id, with keys], ...]     -> [[seconds left, seconds granted, [key, ...]], ...]; seconds
- *                                                      left is -1 for no such lease
+ *   lease-time-to-live   [[id, false], ...]         -> [[seconds left, seconds granted, []], ...]; seconds left is -1
+ *                                                      for no such lease. The previous release needs the last fields.
  *
  * An answer's status is 0; 1 when the member asked does not lead (the body is empty), 2 with an
  * error for the client: [code, text]. Decoders return null for anything else.
  */
 import { EtcdError } from "../../api/index.ts";
-import { copyBytes } from "../../base/bytes.ts";
 import { CborError, type CborValue, decodeCbor, encodeCbor } from "../../base/cbor.ts";
 import type { PeerAnswer } from "../../peer/index.ts";
 
@@ -22,16 +21,10 @@ export const STATUS_OK = 0;
 const STATUS_NOT_LEADING = 1;
 export const STATUS_ERROR = 2;
 
-export interface LeaseTimesQuery {
-  readonly id: bigint;
-  readonly withKeys: boolean;
-}
-
 export interface LeaseTimes {
   /** -1 for a lease that does not exist. */
   readonly secondsLeft: number;
   readonly secondsGranted: number;
-  readonly keys: readonly Uint8Array[];
 }
 
 const NO_BYTES = new Uint8Array(0);
@@ -70,41 +63,33 @@ export function decodeSeconds(body: Uint8Array): number[] | null {
   return decodeItems(body, (item) => (isSeconds(item) ? item : null));
 }
 
-export function encodeTimesQueries(queries: readonly LeaseTimesQuery[]): Uint8Array {
-  return encodeCbor(queries.map(({ id, withKeys }) => [toUnsigned(id), withKeys]));
+export function encodeTimesQueries(ids: readonly bigint[]): Uint8Array {
+  return encodeCbor(ids.map((id) => [toUnsigned(id), false]));
 }
 
-export function decodeTimesQueries(body: Uint8Array): LeaseTimesQuery[] | null {
-  return decodeItems(body, (item) => {
-    if (!Array.isArray(item) || item.length !== 2) return null;
-    const [id, withKeys] = item;
-    if (typeof id !== "bigint" || typeof withKeys !== "boolean") return null;
-    return { id: toSigned(id), withKeys };
-  });
+export function decodeTimesQueries(body: Uint8Array): bigint[] | null {
+  return decodeItems(body, (item) =>
+    Array.isArray(item) && typeof item[0] === "bigint" ? toSigned(item[0]) : null,
+  );
 }
 
 export function encodeTimes(times: readonly LeaseTimes[]): Uint8Array {
   return encodeCbor(
-    times.map(({ secondsLeft, secondsGranted, keys }) => [secondsLeft, secondsGranted, keys]),
+    times.map(({ secondsLeft, secondsGranted }) => [secondsLeft, secondsGranted, []]),
   );
 }
 
 export function decodeTimes(body: Uint8Array): LeaseTimes[] | null {
   return decodeItems(body, (item) => {
-    if (!Array.isArray(item) || item.length !== 3) return null;
-    const [secondsLeft, secondsGranted, keys] = item;
-    if (!isSeconds(secondsLeft) || !isSeconds(secondsGranted) || !isKeys(keys)) return null;
-    // The keys are copied, because the transport reuses the body.
-    return { secondsLeft, secondsGranted, keys: keys.map(copyBytes) };
+    const [secondsLeft, secondsGranted] = Array.isArray(item) ? item : [];
+    return isSeconds(secondsLeft) && isSeconds(secondsGranted)
+      ? { secondsLeft, secondsGranted }
+      : null;
   });
 }
 
 function isSeconds(value: unknown): value is number {
   return typeof value === "number" && Number.isSafeInteger(value) && value >= -1;
-}
-
-function isKeys(value: unknown): value is Uint8Array[] {
-  return Array.isArray(value) && value.every((key) => key instanceof Uint8Array);
 }
 
 function decodeItems<Item>(

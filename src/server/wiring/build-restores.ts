@@ -46,7 +46,6 @@ export function buildRestores(options: MemberOptions, built: BuiltParts, parts: 
     transport,
     pacing: built.pacing,
     peerRequests: built.peerRequests,
-    deadlines: built.deadlines,
     quotaBytes: () => built.limits.quotaBytes,
     rebuild: {
       membership: state.membership,
