@@ -98,6 +98,11 @@ export class FlagSet {
     return this.#flags.get(name)!.value as boolean;
   }
 
+  /** Like `flag`, but returns undefined unless the flag was given. */
+  givenFlag(name: string): boolean | undefined {
+    return this.changed(name) ? this.flag(name) : undefined;
+  }
+
   number(name: string): number {
     return this.#flags.get(name)!.value as number;
   }
