@@ -49,10 +49,12 @@ function stillServes(member: MemberFacts, facts: ClusterFacts): boolean {
 }
 
 /** Returns whether a disk is full, or has less free space than the member should have. */
-export function lacksRoom(report: MemberReport): boolean {
-  return (
-    report.isDiskFull === true || (report.diskFreeBytes ?? Infinity) < (report.diskNeededBytes ?? 0)
-  );
+export function lacksRoom({
+  isDiskFull,
+  diskFreeBytes,
+  diskNeededBytes = 0,
+}: MemberReport): boolean {
+  return isDiskFull === true || (diskFreeBytes ?? Infinity) < diskNeededBytes;
 }
 
 function subjectOf(disk: DiskReport | undefined, memberName: string): string {
@@ -70,7 +72,7 @@ function inodeFindings(name: string, { disks = [] }: MemberReport): Finding[] {
 }
 
 function spaceFindings(name: string, report: MemberReport, facts: ClusterFacts): Finding[] {
-  const { disks, diskFreeBytes } = report;
+  const { disks, diskFreeBytes, diskNeededBytes = 0 } = report;
   const full = disks?.filter(({ isFull }) => isFull) ?? (report.isDiskFull ? [UNKNOWN] : []);
   if (full.length > 0) {
     const isRejected = reporting(facts).every((each) => each.report.isDiskFull);
@@ -84,13 +86,13 @@ function spaceFindings(name: string, report: MemberReport, facts: ClusterFacts):
       };
     });
   }
-  if (diskFreeBytes === UNKNOWN || diskFreeBytes >= (report.diskNeededBytes ?? 0)) return [];
+  if (diskFreeBytes === UNKNOWN || diskFreeBytes >= diskNeededBytes) return [];
   const disk = disks?.toSorted((a, b) => (a.freeBytes ?? 0) - (b.freeBytes ?? 0))[0];
   const subject = subjectOf(disk, name);
   const { text, remedy } = usageOf(report, disk, facts);
   const what =
     `${subject} has only ${byteSizeText(diskFreeBytes)} left for the member, but should have ` +
-    `${byteSizeText(report.diskNeededBytes ?? 0)} for the log and a second copy of the database.${text}`;
+    `${byteSizeText(diskNeededBytes)} for the log and a second copy of the database.${text}`;
   return [{ severity: "risk", what, remedy }];
 }
 

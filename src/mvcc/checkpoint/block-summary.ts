@@ -19,5 +19,5 @@ export function entriesEndOf(bytes: Uint8Array, end: number): number {
   return Math.max(-1, end - FIXED_BYTES - tombstones * PLACE_BYTES);
 }
 
-/** What is written today. */
+/** The format requires a summary, although nothing reads its content. */
 export const EMPTY_SUMMARY = new Uint8Array(FIXED_BYTES);
