@@ -3,7 +3,7 @@
  * Each function that starts a member has a file of its own, so that a program without it does not grow.
  */
 import { join } from "node:path";
-import { MEMBER_SCRIPT_KEY } from "../../src/base/embedding.ts";
+import { memberScriptKey } from "../../src/base/embedding.ts";
 import { BUNDLE_CONSTANTS } from "../executable.ts";
 
 const STARTERS: Readonly<Record<string, string>> = {
@@ -39,7 +39,7 @@ export async function writeBunEntry(library: string, directory: string): Promise
     `${starter}.js`,
     `import { ${starter} as start } from "../${library}.js";`,
     `export function ${starter}(...args) {`,
-    `  globalThis[Symbol.for("${MEMBER_SCRIPT_KEY}")] = () => ${REQUIRE_IF_COMPILED}.default;`,
+    `  globalThis[Symbol.for("${memberScriptKey()}")] = () => ${REQUIRE_IF_COMPILED}.default;`,
     "  return start(...args);",
     "}",
   );

@@ -17,8 +17,6 @@ export interface MessageShape {
   readonly fields: readonly ShapeField[];
   /** Fields by their tag in the binary format. Repeated numbers also have their packed tag. */
   readonly byTag: ReadonlyMap<number, ShapeField>;
-  /** Fields by both of their names in JSON. */
-  readonly byName: ReadonlyMap<string, ShapeField>;
 }
 
 export type AnyMessage = Record<string, unknown>;
@@ -41,14 +39,12 @@ export function shapeOf(type: string): MessageShape {
   if (shape === undefined) {
     const fields = MESSAGE_FIELDS[type]!.map(fieldOf);
     const byTag = new Map<number, ShapeField>();
-    const byName = new Map<string, ShapeField>();
     for (const field of fields) {
-      const { name, number, repeated } = field.row;
+      const { number, repeated } = field.row;
       if (isVarint(field)) byTag.set(number * 8, field);
       if (repeated || !isVarint(field)) byTag.set(number * 8 + LENGTH_DELIMITED, field);
-      byName.set(camelName(name), field).set(name, field);
     }
-    shape = { type, fields, byTag, byName };
+    shape = { type, fields, byTag };
     shapes.set(type, shape);
   }
   return shape;

@@ -5,7 +5,14 @@
  */
 import type { Steps } from "../../base/budget.ts";
 import { ENUM_VALUES, type FieldRow } from "../generated/tables.ts";
-import { type AnyMessage, emptyMessage, type ShapeField, shapeOf } from "../message-shape.ts";
+import {
+  type AnyMessage,
+  camelName,
+  emptyMessage,
+  type MessageShape,
+  type ShapeField,
+  shapeOf,
+} from "../message-shape.ts";
 import type { RequestMeter } from "../request-meter.ts";
 import {
   base64Bytes,
@@ -65,6 +72,7 @@ function* readMessage(
 ): Steps<AnyMessage> {
   if (json.peek() !== OPEN_OBJECT) throw new Issue("token", json.at, type);
   const shape = shapeOf(type);
+  const byName = fieldsByName(shape);
   const message = emptyMessage(shape);
   // As in etcd 3.4 and 3.5, a field's last value counts, but its camel case name overrides the other one.
   const setByCamelName: ShapeField[] = [];
@@ -74,7 +82,7 @@ function* readMessage(
     json.skipSpace();
     const nameAt = json.at;
     const name = yield* json.name();
-    const field = shape.byName.get(name);
+    const field = byName.get(name);
     if (field === undefined || (name === field.row.name && setByCamelName.includes(field))) {
       yield* json.skip();
       continue;
@@ -174,4 +182,19 @@ function converted({ kind, detail, row }: ShapeField, value: JsonScalar | string
       return row.exact && !Number.isSafeInteger(number) ? integerBig(value, range) : number;
     }
   }
+}
+
+const namedFields = new Map<MessageShape, Map<string, ShapeField>>();
+
+/** Returns the fields of a message by both of their names in JSON. */
+function fieldsByName(shape: MessageShape): ReadonlyMap<string, ShapeField> {
+  let byName = namedFields.get(shape);
+  if (byName === undefined) {
+    byName = new Map();
+    for (const field of shape.fields) {
+      byName.set(camelName(field.row.name), field).set(field.row.name, field);
+    }
+    namedFields.set(shape, byName);
+  }
+  return byName;
 }

@@ -20,40 +20,45 @@ export interface Endpoint {
 
 export type EndpointResult = { endpoint: Endpoint } | { failure: string };
 
+const UNIX_URL = /^(unixs?):(?:\/\/)?(.*)$/i;
+/** Only scheme and address of a URL count: no credentials, no path, no query. */
+const HTTP_URL = /^(https?):\/\/(?:[^/?#]*@)?([^/?#]*)/i;
+const ADDRESS = /^(?:\[([^[\]]+)\]|([^:[\]]*))(?::(.*))?$/s;
+const DIGITS = /^\d+$/;
+
 export function parseEndpoint(name: string, tlsConfigured: boolean): EndpointResult {
-  const text = name.trim();
-  const unix = /^(unixs?):(?:\/\/)?(.*)$/i.exec(text);
-  if (unix) {
-    const path = unix[2]!;
-    if (path === "") return { failure: "dial unix: missing address" };
-    const tls = unix[1]!.toLowerCase() === "unixs";
-    return { endpoint: { name, tls, host: "", port: 0, path, authority: "localhost" } };
-  }
-  // Only scheme and address of a URL count: no credentials, no path, no query.
-  const url = /^(https?):\/\/(?:[^/?#]*@)?([^/?#]*)/i.exec(text);
-  const tls = url ? url[1]!.toLowerCase() === "https" : tlsConfigured;
-  const parts = splitAddress(url ? url[2]! : text);
-  if ("failure" in parts) return { failure: `dial tcp: ${parts.failure}` };
-  const { host, port } = parts;
-  const authority = `${host.includes(":") ? `[${host}]` : host}:${port}`;
-  return { endpoint: { name, tls, host, port, path: "", authority } };
+  const endpoint = endpointOf(name, tlsConfigured);
+  return endpoint === null ? { failure: failureOf(name.trim()) } : { endpoint };
 }
 
-/** The failures are in the words of Go's dialer, which runbooks quote. */
-function splitAddress(address: string): { host: string; port: number } | { failure: string } {
-  if (address === "") return { failure: "missing address" };
-  const match = /^(?:\[([^[\]]+)\]|([^:[\]]*))(?::(.*))?$/s.exec(address);
-  if (match === null) {
+/** Returns null if the name is invalid. */
+export function endpointOf(name: string, tlsConfigured: boolean): Endpoint | null {
+  const text = name.trim();
+  const unix = UNIX_URL.exec(text);
+  const url = unix ?? HTTP_URL.exec(text);
+  const tls = url ? /s$/i.test(url[1]!) : tlsConfigured;
+  const address = url?.[2] ?? text;
+  if (address === "") return null;
+  if (unix) return { name, tls, host: "", port: 0, path: address, authority: "localhost" };
+  const [match, bracketed, plain, digits = `${CLIENT_PORT}`] = ADDRESS.exec(address) ?? [];
+  const port = Number(digits);
+  if (!match || !DIGITS.test(digits) || port > PORT_MAX) return null;
+  const host = bracketed ?? (plain || "localhost");
+  const authority = `${host.includes(":") ? `[${host}]` : host}:${port}`;
+  return { name, tls, host, port, path: "", authority };
+}
+
+/** Explains why `endpointOf` rejects a name, in the words of Go's dialer, which runbooks quote. */
+function failureOf(text: string): string {
+  if (UNIX_URL.test(text)) return "dial unix: missing address";
+  const address = HTTP_URL.exec(text)?.[2] ?? text;
+  if (address === "") return "dial tcp: missing address";
+  const digits = ADDRESS.exec(address)?.[3];
+  if (digits === undefined || digits.includes(":")) {
     const isOpen = address.startsWith("[") && !address.includes("]");
     const why = isOpen ? "missing ']' in address" : "too many colons in address";
-    return { failure: `address ${address}: ${why}` };
+    return `dial tcp: address ${address}: ${why}`;
   }
-  const [, bracketed, plain, digits] = match;
-  if (digits?.includes(":")) return { failure: `address ${address}: too many colons in address` };
-  if (digits !== undefined && !/^[0-9]+$/.test(digits)) {
-    return { failure: `lookup tcp/${digits}: unknown port` };
-  }
-  const port = digits === undefined ? CLIENT_PORT : Number(digits);
-  if (port > PORT_MAX) return { failure: `address ${port}: invalid port` };
-  return { host: bracketed ?? (plain || "localhost"), port };
+  if (!DIGITS.test(digits)) return `dial tcp: lookup tcp/${digits}: unknown port`;
+  return `dial tcp: address ${Number(digits)}: invalid port`;
 }

@@ -6,7 +6,7 @@ import { existsSync, lstatSync, readdirSync, realpathSync, statSync } from "node
 import { dirname, join, relative, sep } from "node:path";
 import {
   EMBEDDED_PATH,
-  MEMBER_SCRIPT_KEY,
+  memberScriptKey,
   OWN_EXECUTABLE,
   PROGRAM_VARIABLE,
 } from "../../base/embedding.ts";
@@ -32,7 +32,7 @@ const runtime = globalThis as {
 export function embeddedScript(): string | null {
   if (!EMBEDDED_PATH.test(runtime.Bun?.main ?? "")) return null;
   try {
-    const text = runtime[Symbol.for(MEMBER_SCRIPT_KEY)]?.() ?? null;
+    const text = runtime[Symbol.for(memberScriptKey())]?.() ?? null;
     return text && (compiledScript() ?? text);
   } catch {
     // The program was bundled before it was compiled.

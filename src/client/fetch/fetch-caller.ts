@@ -21,7 +21,7 @@ import {
   UnsentError,
 } from "../calls/caller.ts";
 import { ClusterCaller, type Deadline, type LogIn, REFUSALS } from "../calls/cluster-caller.ts";
-import { parseEndpoint } from "../calls/endpoint.ts";
+import { endpointOf } from "../calls/endpoint.ts";
 import { PROBE_KEY } from "../calls/idempotent-write.ts";
 import { mayRepeat } from "../calls/may-repeat.ts";
 import { OpenCalls } from "../calls/open-calls.ts";
@@ -257,12 +257,11 @@ function urlOf(name: string, isTlsByDefault: boolean): string {
     const { origin, pathname } = new URL(name, isRelative ? baseUrlFor(name) : undefined);
     return origin + pathname.replace(/\/+$/, "");
   }
-  const result = parseEndpoint(name, isTlsByDefault);
-  if ("failure" in result || result.endpoint.path !== "") {
+  const endpoint = endpointOf(name, isTlsByDefault);
+  if (endpoint?.path !== "") {
     throw new TypeError(`fetch cannot connect to "${name}"; use an http or https URL`);
   }
-  const { tls, authority } = result.endpoint;
-  return `${tls ? "https" : "http"}://${authority}`;
+  return `${endpoint.tls ? "https" : "http"}://${endpoint.authority}`;
 }
 
 /** Returns the URL against which `fetch` resolves a relative one in a page or in its worker. */
