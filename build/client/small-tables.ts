@@ -1,7 +1,7 @@
 /** Shrinks the generated tables for the fetch build of the client, in which they are the largest part. */
 import type { BunPlugin } from "bun";
 import { RPCS } from "../../src/api/generated/rpcs.ts";
-import { ENUM_VALUES, MESSAGE_FIELDS } from "../../src/api/generated/tables.ts";
+import { ENUM_VALUES, type FieldRow, MESSAGE_FIELDS } from "../../src/api/generated/tables.ts";
 import { ROUTES } from "../../src/api/json/routes.ts";
 
 /** The client uses only the first route of each method. */
@@ -13,23 +13,40 @@ function routeOf(path: string): string | undefined {
 function usedMessages(): Set<string> {
   const used = new Set(RPCS.map(({ requestType }) => requestType));
   for (const { path, responseType } of RPCS) if (routeOf(path)) used.add(responseType);
-  for (const name of used) {
+  return withNested(used);
+}
+
+/** Adds the messages that occur within the given ones. */
+function withNested(names: Set<string>): Set<string> {
+  for (const name of names) {
     for (const { type } of MESSAGE_FIELDS[name]!) {
-      if (type.startsWith("message:")) used.add(type.slice("message:".length));
+      if (type.startsWith("message:")) names.add(type.slice("message:".length));
     }
   }
-  return used;
+  return names;
+}
+
+/** Messages that the client also reads as protobuf. The fields of all others are numbered by position, which is wrong. */
+export const NUMBERED_MESSAGES: ReadonlySet<string> = withNested(new Set(["TxnResponse"]));
+
+/** Leaves out the numbers that follow from the position of a field, and those that the client never uses. */
+function packFields(name: string, rows: readonly FieldRow[]): string {
+  const short = rows.map((row, at) => ({
+    ...row,
+    number: NUMBERED_MESSAGES.has(name) && row.number !== at + 1 && row.number,
+  }));
+  return `${name}/${packRows(short, ["name", "type"])}`;
 }
 
 /**
  * Writes rows as text, which compresses better than object literals. The first columns go without their names. Flags
- * that are false are left out, and so are protobuf's field numbers, because JSON names its fields.
+ * that are false are left out.
  */
 function packRows(rows: readonly object[], columns: readonly string[]): string {
   const cellsOf = (row: Record<string, unknown>) => [
     ...columns.map((name) => row[name]),
     ...Object.entries(row)
-      .filter(([name, value]) => value !== false && name !== "number" && !columns.includes(name))
+      .filter(([name, value]) => value !== false && !columns.includes(name))
       .map(([name, value]) => (value === true ? name : `${name}=${value}`)),
   ];
   return rows.map((row) => cellsOf({ ...row }).join(" ")).join();
@@ -66,11 +83,11 @@ export const SMALL_TABLES: BunPlugin = {
     onLoad({ filter: /[\\/]generated[\\/]tables\.ts$/ }, () => {
       const used = usedMessages();
       const messages = Object.entries(MESSAGE_FIELDS).filter(([name]) => used.has(name));
-      const packed = messages.map(([name, rows]) => `${name}/${packRows(rows, ["name", "type"])}`);
+      const packed = messages.map(([name, rows]) => packFields(name, rows));
       const contents =
         'import { unpackRows } from "./rpcs.ts";\n' +
         `export const MESSAGE_FIELDS = Object.fromEntries("${packed.join(";")}".split(";")` +
-        '.map((row) => row.split("/")).map(([name, text]) => [name, unpackRows(text, ["name", "type"])]));\n' +
+        '.map((row) => row.split("/")).map(([name, text]) => [name, unpackRows(text, ["name", "type"]).map((row, at) => ({ number: at + 1, ...row }))]));\n' +
         `export const ENUM_VALUES = ${JSON.stringify(ENUM_VALUES)};\n`;
       return { contents, loader: "js" };
     });

@@ -66,18 +66,6 @@ test("a unary response has a Content-Length up to 2 KiB, and is one chunk beyond
   }
 });
 
-test("with chunks=any, a large response is the same text in several chunks", async () => {
-  const { app, port } = await serve();
-  for (const key of ["YQ==", "Yg==", "Yw=="]) {
-    await app.post("/v3/kv/put", JSON.stringify({ key, value: btoa("v".repeat(100_000)) }));
-  }
-  const chunksOf = async (path) =>
-    (await new ChunkedResponse(port, path, { key: "YQ==", range_end: "AA==" }).finished()).chunks;
-  const chunks = await chunksOf("/v3/kv/range?chunks=any");
-  expect(chunks.length).toBeGreaterThan(1);
-  expect([chunks.join("")]).toEqual(await chunksOf("/v3/kv/range"));
-});
-
 test("a message in parts is one chunk, and an error within it is a chunk of its own", async () => {
   const { openStream } = await serve();
   const { response, call } = await openStream();

@@ -20,6 +20,7 @@ import type { MethodCounter } from "./call-counters.ts";
 import { CallEnd } from "./call-end.ts";
 import { errorResponse, JSON_CONTENT_TYPE } from "./http-status.ts";
 import { asOneChunk, UNMEASURED_BYTES_MAX } from "./message-chunks.ts";
+import { protobufResponse } from "./protobuf-response.ts";
 
 const RESULT_HEADERS = {
   "Content-Type": JSON_CONTENT_TYPE,
@@ -37,6 +38,8 @@ export interface UnaryCallParts {
   readonly run: StepRunner;
   readonly memory: ResponseMemory;
   readonly chunks: ChunkSizes | undefined;
+  /** True if the client wants the response as protobuf. Errors are always JSON. */
+  readonly isProtobuf: boolean;
   readonly counter: MethodCounter;
   readonly respond: (response: Response | Promise<Response>) => void;
   readonly onFailed: (error: EtcdError) => void;
@@ -70,11 +73,17 @@ export class JsonUnaryCall implements UnaryCall<unknown> {
     onAnswered(response, reader.byteCount, "");
     if (!this.#end.reach(GrpcCode.OK)) return;
     counter.send();
-    const texts = memory.releasing(reader, encodeJson(row.responseType, reader));
     const checked = (rendered: Response): Response =>
       memory.fits(rendered)
         ? rendered
         : this.#errorResponse(droppedResponseError(row, outlineOf(response)));
+    if (this.#parts.isProtobuf) {
+      respond(
+        protobufResponse(pieces, reader.byteCount, memory, run).then(checked, canceledResponse),
+      );
+      return;
+    }
+    const texts = memory.releasing(reader, encodeJson(row.responseType, reader));
     if (chunks === undefined) {
       respond(textResponse(texts, RESULT_HEADERS, run).then(checked, canceledResponse));
       return;

@@ -7,13 +7,6 @@ import type { ChunkSizes } from "../fetch/fetch-handler.ts";
 /** Maximum size of the framing of one chunk: the size in hexadecimal, and two line ends. */
 const FRAMING_BYTES_MAX = 20;
 
-const ANY_CHUNKS = /[?&]chunks=any(?:&|$)/;
-
-/** Returns whether a client joins chunks itself, so that a large message need not be measured first. */
-export function takesAnyChunks(target: string): boolean {
-  return ANY_CHUNKS.test(target);
-}
-
 export class ChunkFramer implements ChunkSizes {
   /** True once the handler has announced a chunk. */
   isUsed = false;
