@@ -1,7 +1,7 @@
 /** Shrinks the generated tables for the fetch build of the client, in which they are the largest part. */
 import type { BunPlugin } from "bun";
 import { RPCS } from "../../src/api/generated/rpcs.ts";
-import { ENUM_VALUES, type FieldRow, MESSAGE_FIELDS } from "../../src/api/generated/tables.ts";
+import { ENUM_VALUES, MESSAGE_FIELDS } from "../../src/api/generated/tables.ts";
 import { ROUTES } from "../../src/api/json/routes.ts";
 
 /** The client uses only the first route of each method. */
@@ -30,12 +30,45 @@ function withNested(names: Set<string>): Set<string> {
 export const NUMBERED_MESSAGES: ReadonlySet<string> = withNested(new Set(["TxnResponse"]));
 
 /** Leaves out the numbers that follow from the position of a field, and those that the client never uses. */
-function packFields(name: string, rows: readonly FieldRow[]): string {
-  const short = rows.map((row, at) => ({
+function packFields(name: string): string {
+  const rows = MESSAGE_FIELDS[name]!.map((row, at) => ({
     ...row,
     number: NUMBERED_MESSAGES.has(name) && row.number !== at + 1 && row.number,
   }));
-  return `${name}/${packRows(short, ["name", "type"])}`;
+  return packRows(rows, ["name", "type"]);
+}
+
+/** Writes each message as NAME/FIELDS, but a request and its response as NAME/FIELDS/FIELDS, without the header. */
+function packMessages(names: Set<string>): string {
+  const packed: string[] = [];
+  for (const name of names) {
+    const response = name.replace(/Request$/, "Response");
+    if (response !== name && names.delete(response)) {
+      const fields = packFields(response).replace(/^header message:ResponseHeader,?/, "");
+      packed.push(`${name.replace(/Request$/, "")}/${packFields(name)}/${fields}`);
+    } else packed.push(`${name}/${packFields(name)}`);
+  }
+  return packed.join(";");
+}
+
+/** Reverses `packMessages`. The text of this function goes into the bundle. */
+function unpackMessages(text: string): Record<string, object[]> {
+  const messages: Record<string, object[]> = {};
+  const add = (name: string, fields: string) => {
+    messages[name] = unpackRows(fields, ["name", "type"]).map((row, at) => ({
+      number: at + 1,
+      ...row,
+    }));
+  };
+  for (const message of text.split(";")) {
+    const [name, fields, response] = message.split("/") as [string, string, string?];
+    if (response === undefined) add(name, fields);
+    else {
+      add(`${name}Request`, fields);
+      add(`${name}Response`, `header message:ResponseHeader,${response}`);
+    }
+  }
+  return messages;
 }
 
 /**
@@ -81,13 +114,9 @@ export const SMALL_TABLES: BunPlugin = {
   name: "small tables",
   setup({ onLoad }) {
     onLoad({ filter: /[\\/]generated[\\/]tables\.ts$/ }, () => {
-      const used = usedMessages();
-      const messages = Object.entries(MESSAGE_FIELDS).filter(([name]) => used.has(name));
-      const packed = messages.map(([name, rows]) => packFields(name, rows));
       const contents =
         'import { unpackRows } from "./rpcs.ts";\n' +
-        `export const MESSAGE_FIELDS = Object.fromEntries("${packed.join(";")}".split(";")` +
-        '.map((row) => row.split("/")).map(([name, text]) => [name, unpackRows(text, ["name", "type"]).map((row, at) => ({ number: at + 1, ...row }))]));\n' +
+        `export const MESSAGE_FIELDS = (${unpackMessages})("${packMessages(usedMessages())}");\n` +
         `export const ENUM_VALUES = ${JSON.stringify(ENUM_VALUES)};\n`;
       return { contents, loader: "js" };
     });

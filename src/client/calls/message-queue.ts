@@ -4,7 +4,6 @@
  */
 
 import type { EtcdError } from "../../api/index.ts";
-import { assert } from "../../base/assert.ts";
 
 const MESSAGES_MAX = 64;
 
@@ -55,7 +54,7 @@ export class MessageQueue<Message> implements AsyncIterable<Message> {
   }
 
   async *[Symbol.asyncIterator](): AsyncGenerator<Message, void, void> {
-    assert(!this.#hasReader, "a message queue has one reader");
+    if (this.#hasReader) throw new Error("a message queue has one reader");
     this.#hasReader = true;
     try {
       for (;;) {

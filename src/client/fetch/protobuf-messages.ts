@@ -7,7 +7,6 @@ import { type AnyMessage, emptyMessage, shapeOf } from "../../api/index.ts";
 /** Returns the message that follows its length in `bytes`, or undefined if they are incomplete or corrupt. */
 export function fromProtobuf(type: string, bytes: Uint8Array): AnyMessage | undefined {
   let at = 0;
-  let isValid = true;
 
   function readVarint(): number {
     let value = 0;
@@ -41,10 +40,11 @@ export function fromProtobuf(type: string, bytes: Uint8Array): AnyMessage | unde
       if (field?.row.repeated) (message[field.row.name] as unknown[]).push(value);
       else if (field) message[field.row.name] = value;
     }
-    isValid &&= at === end;
+    // This position ends all loops, and makes the result invalid.
+    if (at !== end) at = Number.POSITIVE_INFINITY;
     return message;
   }
 
   const message = readMessage(type, readVarint() + at);
-  return isValid && at === bytes.length && message.header ? message : undefined;
+  return at === bytes.length && message.header ? message : undefined;
 }
