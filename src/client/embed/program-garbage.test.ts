@@ -8,10 +8,10 @@ test.each([
   [128, 1, { measurements: 8, collections: 0 }],
   [160, 32, { measurements: 2, collections: 0 }],
   [48, 4, { measurements: 16, collections: 0 }],
-  [48, 1, { measurements: 22, collections: 0 }],
-  [16, 1 / 2, { measurements: 64, collections: 0 }],
-  [16, 1 / 64, { measurements: 64, collections: 0 }],
-  [1, 1 / 64, { measurements: 128, collections: 0 }],
+  [48, 1, { measurements: 64, collections: 0 }],
+  [16, 1 / 2, { measurements: 128, collections: 0 }],
+  [16, 1 / 64, { measurements: 186, collections: 0 }],
+  [1, 1 / 64, { measurements: 512, collections: 0 }],
 ])(
   "with a steady %p MiB free, 64 MiB in messages of %p MiB cost %j",
   (freeMib, messageMib, expected) => {
@@ -52,6 +52,24 @@ test("only free memory that is below 32 MiB and falling causes a collection", ()
   for (freeMib of readings) for (let count = 0; count < 256; count++) note(MIB / 64);
   expect(collectedAt).toEqual([24, 25, 21]);
 });
+
+test.each([12, 18])(
+  "the garbage of small writes leaves room for a compilation of 7 MiB, with %d MiB free",
+  (startMib) => {
+    let freeMib = startMib;
+    let lowestMib = startMib;
+    const note = garbageLimiter(
+      () => freeMib * MIB,
+      () => (freeMib = startMib),
+    );
+    for (let count = 0; count < 256; count++) {
+      freeMib -= 10 / 64;
+      lowestMib = Math.min(lowestMib, freeMib);
+      note(MIB / 64);
+    }
+    expect(lowestMib).toBeGreaterThan(7);
+  },
+);
 
 test("large messages are collected each time that they use up what was freed", () => {
   let freeMib = 20;
