@@ -28,7 +28,7 @@ export async function checkFreshness(session: Session, options: CallOptions): Pr
   });
   // If the member rejects even this request, the download reports why.
   if (status === null) return { kind: "current" };
-  // A learner serves neither linearizable reads nor the list of members.
+  // A learner serves neither linearizable reads nor the list of members. cairn's catches up before it sends a snapshot.
   if (status.isLearner) return { kind: status.leader === 0n ? "unconfirmed" : "current" };
   if ((await readHeader(client).catch(() => null)) !== null) return { kind: "current" };
   const other = await findQuorum(session, status.header);
