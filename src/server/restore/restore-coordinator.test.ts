@@ -59,3 +59,17 @@ test("a dry run neither replaces a pending restore nor can be committed", async 
   const commit = request(world, { action: "commit", id: preview.id, withUsers: false });
   await expect(commit).rejects.toThrow("a dry run cannot be committed");
 });
+
+test.each([
+  [300_000, 1_400_000, 100_000_000],
+  [100_000_000, 400_000_000, 400_000_001],
+])(
+  "a quota of %d bytes admits a file of %d bytes, but not one of %d",
+  async (quota, small, large) => {
+    const { world } = await prepare();
+    Object.defineProperty(world.member.parts.limits, "quotaBytes", { value: quota });
+    const begin = (sizeBytes) => request(world, { ...BEGIN, source: { sizeBytes } });
+    await expect(begin(large)).rejects.toThrow("far more than the quota");
+    expect((await begin(small)).phase).toBe("uploading");
+  },
+);
