@@ -175,7 +175,7 @@ async function startPipelined(budgetBytes: number, unheldPath = "") {
   return { budget, listener, port, socket, served, send, expectAllResponses };
 }
 
-quickTest("a long pipeline runs in batches, and is not read meanwhile", async () => {
+quickTest("a pipeline runs one request at a time, and is not read meanwhile", async () => {
   const { budget, port, socket, served, send, expectAllResponses } = await startPipelined(
     8 * MEBI,
     "/0",
@@ -185,8 +185,8 @@ quickTest("a long pipeline runs in batches, and is not read meanwhile", async ()
   send(3, "x".repeat(300_000));
   // Another connection takes several turns, in which the first one would be read.
   await once(net.connect(port, "127.0.0.1").end("bad\r\n\r\n").resume(), "close");
-  expect(served.length).toBe(65);
-  expect(budget.bytes).toBe(63 * 32 * 1024 + 235 * 2048);
+  expect(served).toEqual(["/0", "/1"]);
+  expect(budget.bytes).toBe(298 * 2048);
   await expectAllResponses();
 });
 
@@ -195,10 +195,10 @@ quickTest(
   async () => {
     const { budget, socket, served, send } = await startPipelined(8 * MEBI);
     send(100);
-    await until(() => served.length === 65);
+    await until(() => budget.bytes === 99 * 2048);
     socket.end();
-    await until(() => budget.bytes === 0);
-    expect(served.length).toBe(100);
+    await until(() => served.length === 100);
+    expect(budget.bytes).toBe(0);
   },
 );
 

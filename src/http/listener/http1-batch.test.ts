@@ -70,12 +70,12 @@ test("requests that arrive in one turn pass through their stages together", asyn
   expect(log).toEqual(["begin /a", "begin /a", "apply /a", "apply /a"]);
 });
 
-test("pipelined requests keep their order, although the client leaves in the same read", async () => {
+test("pipelined writes keep their order, although the client leaves in the same read", async () => {
   const { log, reused } = await start();
-  (await reused()).end(put("/a") + get("/b") + put("/c") + get("/d"));
-  await until(() => log.length === 8);
-  expect(log).toEqual(
-    ["/a", "/b", "/c", "/d"].flatMap((path) => [`begin ${path}`, `apply ${path}`]),
+  (await reused()).end(put("/a") + get("/b") + put("/c") + put("/d"));
+  await until(() => log.some((line) => /(apply|abort) \/d/.test(line)));
+  expect(log.filter((line) => !line.endsWith("/b"))).toEqual(
+    ["/a", "/c", "/d"].flatMap((path) => [`begin ${path}`, `apply ${path}`]),
   );
 });
 

@@ -1,14 +1,12 @@
 /**
- * Starts the pipelined requests of one HTTP/1.1 connection. node:http reports all requests of a read at once, and
- * buffers their responses. So only a batch runs ahead of its turn, and the connection is not read while others wait.
- * The next batch starts when the last one has been answered, because its writes could otherwise overtake earlier ones.
+ * Starts the pipelined requests of one HTTP/1.1 connection. node:http reports all requests of a read at once. As in
+ * Go, each starts when the one before it has been answered, so that it sees that one's write. The connection is not
+ * read while requests wait.
  */
 import type { ServerResponse } from "node:http";
 import type { Socket } from "node:net";
-import { SMALL_ANSWER_BYTES } from "../fetch/fetch-handler.ts";
 import type { ByteAccount } from "../http2/index.ts";
 
-const AHEAD_MAX = 64;
 /** Approximate memory of a request that has not started. */
 const WAITING_BYTES = 2048;
 
@@ -17,7 +15,6 @@ export class Http1Pipeline {
   readonly #answers: ByteAccount;
   /** Functions that serve the waiting requests, in their order. */
   readonly #waiting = new Map<ServerResponse, () => void>();
-  readonly #ahead = new Set<ServerResponse>();
 
   constructor(socket: Socket, answers: ByteAccount) {
     this.#socket = socket;
@@ -43,28 +40,10 @@ export class Http1Pipeline {
     this.#waiting.set(response, serve);
     const onTurn = (): void => {
       response.off("socket", onTurn).off("close", onTurn);
-      if (this.#waiting.has(response)) {
-        this.#start(response);
-        this.#startAhead();
-      } else if (this.#ahead.delete(response)) {
-        this.#answers.giveBack(SMALL_ANSWER_BYTES);
-      }
+      if (this.#waiting.has(response)) this.#start(response);
     };
     response.on("socket", onTurn).on("close", onTurn);
-    if (this.#waiting.size === 1) this.#startAhead();
-  }
-
-  /** Starts waiting requests and reserves room for small responses. A larger response is checked when it exists. */
-  #startAhead(): void {
-    for (const response of this.#waiting.keys()) {
-      if (this.#ahead.size === AHEAD_MAX || this.#answers.isPressed) {
-        this.#socket.pause();
-        return;
-      }
-      this.#start(response);
-      this.#ahead.add(response);
-      this.#answers.add(SMALL_ANSWER_BYTES);
-    }
+    this.#socket.pause();
   }
 
   #start(response: ServerResponse): void {
