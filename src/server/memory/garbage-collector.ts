@@ -112,6 +112,8 @@ export class GarbageCollector {
 
   stop(): void {
     this.#bulkTimer?.cancel();
+    // After a restart in this process, the next member would not know that the compiler is paused.
+    if (this.#isCompilerPaused) this.#memory.pauseCompiler?.(false);
   }
 
   /** Runs the collection that is due at this memory use, if any, and returns the memory use after it. */
