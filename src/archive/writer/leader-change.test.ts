@@ -119,7 +119,11 @@ test("a stopping leader that finds its successor's entries waits for a quorum on
   await log.advance(5000);
   leader.appliedIndex = 2;
   const stopped = leader.archiver.stop(3000);
-  await log.advance(2000);
+  await log.advance(1000);
+  leader.catchUp.mockClear();
+  await log.advance(1000);
+  // A leader that asked anew each time would never get the response of a slow quorum.
+  expect(leader.catchUp).not.toHaveBeenCalled();
   expect(leader.archiver.loss()).not.toBeNull();
   leader.isLeading = false;
   await log.advance(1000);

@@ -199,3 +199,14 @@ test("a lookup that has failed for a moment is repeated", async () => {
   const { found } = await discover(new Proxy({}, { get }), [OWN_URL]);
   expect(found).toContain("https://127.0.0.1:1");
 });
+
+test("a founder starts if the repeated lookup shows that the service does not exist", async () => {
+  let isBack = false;
+  const get = (_, name) => {
+    if (name === HTTPS) return isBack ? undefined : null;
+    isBack = true;
+    return name === HTTP ? ALL : undefined;
+  };
+  const { found } = await discover(new Proxy({}, { get }), [OWN_URL]);
+  expect(sorted(found)).toHaveLength(3);
+});
