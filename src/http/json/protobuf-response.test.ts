@@ -27,6 +27,7 @@ test.each([0, 65_000, 66_000, 1_000_000])(
     const message = responseOf(valueBytes);
     const response = await range((call) => call.succeed(message), `${DELIMITED_PROTOBUF},*/*`);
     expect(response.headers.get("content-type")).toBe(DELIMITED_PROTOBUF);
+    expect(response.headers.get("vary")).toBe("Accept");
     const reader = new PieceReader([await response.bytes()]);
     expect(reader.take(reader.varint())).toEqual(encoded(encodeRangeResponse, message));
     expect(reader.leftBytes).toBe(0);
@@ -44,6 +45,13 @@ test.each(["*/*", "application/x-protobuf", `application/json,${DELIMITED_PROTOB
 test("an error is always JSON", async () => {
   const response = await range((call) => call.fail(errCompacted), DELIMITED_PROTOBUF);
   expect(await response.json()).toMatchObject({ message: errCompacted.message });
+});
+
+test("a response for which the connection has no room is dropped, as it is in JSON", async () => {
+  const answers = Object.assign(new ByteBudget().open(), { allows: () => false });
+  const serve = (call) => call.succeed(responseOf(1_000_000));
+  const statusOf = async (accept) => (await range(serve, accept, { answers })).status;
+  expect([await statusOf(DELIMITED_PROTOBUF), await statusOf("*/*")]).toEqual([429, 429]);
 });
 
 test.each(["reads", "cancels"])(

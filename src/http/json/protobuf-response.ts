@@ -5,7 +5,8 @@ import type { ResponseMemory } from "../fetch/response-memory.ts";
 import { sizedResponse } from "../fetch/sized-response.ts";
 import { PART_LENGTH, responseOf, type StepRunner } from "../fetch/streamed-response.ts";
 
-const HEADERS = { "Content-Type": DELIMITED_PROTOBUF };
+/** Without `Vary`, a proxy that caches reads by their body would send protobuf to other clients. */
+const HEADERS = { "Content-Type": DELIMITED_PROTOBUF, Vary: "Accept" };
 
 /** Only a request that prefers exactly this type gets it, because etcd responds to all others with JSON. */
 export function acceptsProtobuf(headers: Headers): boolean {
