@@ -193,6 +193,7 @@ export class FetchCaller extends ClusterCaller<RpcRow, EncodedRequest, AnyMessag
       isKeyed = write !== undefined && member.echoesKeys;
       const request = {
         ...this.#requestOf(rpc, body, options, isRepeatable || isKeyed),
+        isRead,
         isGuarded,
         idempotencyKey: write?.key ?? (rpc.isRead ? PROBE_KEY : undefined),
         mayRetry: write && (() => write.mayRetry()),
