@@ -57,6 +57,13 @@ test("addresses that nobody could reach are refused at once", () => {
   }
 });
 
+test.each(["http://ann:sec/ret@a:1", "htp://ann:secret@a:1", "http://ann:secret@a:431100"])(
+  "the error about %s does not show its password",
+  (url) => {
+    expect(() => connect(url)).toThrow(/^connect needs URLs(?!.*sec)/);
+  },
+);
+
 test("a call without an answer says why there was no connection", async () => {
   const kv = connect("http://127.0.0.1:1", { timeout: "100ms" });
   await expect(kv.get("a")).rejects.toThrow(/^the request timed out: 127\.0\.0\.1:1: .*refused$/);
