@@ -83,7 +83,7 @@ export const errUnsafeRetry = new UnsentError(
 /** A request was not sent, because its revisions belong to a store that has been replaced. */
 export const errStoreReplaced = new UnsentError(
   GrpcCode.OutOfRange,
-  "the directory was replaced by another store, in which the earlier revisions do not exist",
+  "the directory was replaced by another store, which lacks the earlier revisions",
 );
 
 /** Returns the clock for what the cluster measures too, such as leases. It includes the pauses of this program. */

@@ -53,8 +53,7 @@ export class FetchStream implements OpenStream {
 
   send(request: unknown): boolean {
     if (this.#isWatching) {
-      const message =
-        "over fetch, a watch stream accepts no further requests after it has been opened";
+      const message = "over fetch, an open watch accepts no further requests";
       this.#call.endEarly(new EtcdError(GrpcCode.Unimplemented, message));
     }
     if (!this.#call.isOpen) return false;
