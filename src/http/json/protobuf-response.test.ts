@@ -54,6 +54,17 @@ test("a response for which the connection has no room is dropped, as it is in JS
   expect([await statusOf(DELIMITED_PROTOBUF), await statusOf("*/*")]).toEqual([429, 429]);
 });
 
+test.each([60_000, 1_000_000])(
+  "the parts of %d bytes that have been sent no longer count as unread",
+  async (valueBytes) => {
+    const budget = new ByteBudget();
+    const serve = (call) => call.succeed(responseOf(valueBytes));
+    const response = await range(serve, DELIMITED_PROTOBUF, { answers: budget.open() });
+    const { value } = await response.body.getReader().read();
+    expect(budget.bytes).toBeLessThanOrEqual(Math.max(0, valueBytes - value.length));
+  },
+);
+
 test.each(["reads", "cancels"])(
   "a response counts as unread until the client %s it",
   async (end) => {

@@ -1,5 +1,5 @@
 // WebSockets on the gateway's paths: every answer here is what etcd 3.5.30 gives to the same messages.
-import { afterEach, expect, test } from "bun:test";
+import { afterEach, expect, spyOn, test } from "bun:test";
 import { once } from "node:events";
 import { connect } from "node:net";
 import { type FixtureOptions, startFixture } from "../../../test/support/grpc-fixture.ts";
@@ -7,6 +7,7 @@ import { until } from "../../../test/support/until.ts";
 import { ByteBudget, OutputPool } from "../http2/index.ts";
 import { DEFAULT_KEEPALIVE } from "../index.ts";
 import { testApplication } from "../testing/application.ts";
+import { HeaderTimeout } from "./header-timeout.ts";
 
 const cleanups: (() => unknown)[] = [];
 afterEach(async () => {
@@ -53,6 +54,13 @@ test("a watch takes a request and gives a result in each message", async () => {
   expect(heard).toEqual([...results, '{"result":{"watch_id":"2"}}']);
   call.end();
   expect(await closed).toBe(1006);
+});
+
+test("the header timeout does not apply to a WebSocket", async () => {
+  using stop = spyOn(HeaderTimeout.prototype, "stop");
+  const { port } = await serve();
+  await open(port, "/v3/watch");
+  expect(stop).toHaveBeenCalled();
 });
 
 test("the service hears when the client leaves", async () => {
