@@ -28,6 +28,7 @@ async function start() {
     log.push(`begin ${target}`);
     await request.body?.getReader().read();
     if (request.body !== null) await Promise.resolve();
+    if (target === "/slow") for (let turn = 0; turn < 3; turn++) await new Promise(setImmediate);
     log.push(`${request.signal.aborted ? "abort" : "apply"} ${target}`);
     return sizedResponse("ok", 200, {});
   };
@@ -87,4 +88,14 @@ test("a client that closes its side with its only request gets the response", as
   socket.on("data", (chunk) => (received += chunk)).end(get("/a"));
   await once(socket, "close");
   expect(received).toEndWith("ok");
+});
+
+test("only consecutive GETs of a pipeline run together", async () => {
+  const { log, reused } = await start();
+  (await reused()).write(get("/a") + get("/slow") + get("/b") + put("/slow") + get("/c"));
+  await until(() => log.length === 10);
+  expect(log.slice(2)).toEqual([
+    ...["begin /slow", "begin /b", "apply /b", "apply /slow"],
+    ...["begin /slow", "apply /slow", "begin /c", "apply /c"],
+  ]);
 });
