@@ -84,7 +84,7 @@ export const newerDivergences: readonly Divergence[] = [
     topic: "`lease list` and `snapshot save` on a member that is cut off",
     etcd: "Succeed with old data",
     cairn:
-      "The list needs a quorum. The snapshot fails if another member has a quorum and later writes",
+      "The list needs a quorum. The snapshot fails on a learner, or if another member has a quorum and later writes",
   },
   {
     id: "command-of-lost-lock",
