@@ -1,8 +1,8 @@
 /**
  * Starts the pipelined requests of one HTTP/1.1 connection. node:http reports all requests of a read at once. Each
- * starts when the one before it has been answered, so that it sees that one's write. Only a batch of GETs runs together,
- * because node:http drops the remaining responses when the client closes its side. The connection is not read while
- * requests wait.
+ * starts when the one before it has been answered, so that it sees that one's write. Only a batch of GETs runs
+ * together, because node:http drops the remaining responses when the client closes its side. The connection is not
+ * read while requests wait.
  */
 import type { ServerResponse } from "node:http";
 import type { Socket } from "node:net";
@@ -58,7 +58,7 @@ export class Http1Pipeline {
     if (this.#waiting.size === 1) this.#startAhead();
   }
 
-  /** Starts the GETs that follow a GET, and reserves room for small responses. A larger one is checked when it exists. */
+  /** Starts the GETs that follow a GET, and reserves room for small responses. Larger ones are checked later. */
   #startAhead(): void {
     for (const response of this.#waiting.keys()) {
       const isSafe = response.req.method === "GET" && this.#isReading();
