@@ -122,7 +122,7 @@ test("a stopping leader that finds its successor's entries waits for a quorum on
   await log.advance(1000);
   leader.catchUp.mockClear();
   await log.advance(1000);
-  // A leader that asked anew each time would never get the response of a slow quorum.
+  // The leader must keep waiting for its first ReadIndex, because each retry would time out on a slow quorum.
   expect(leader.catchUp).not.toHaveBeenCalled();
   expect(leader.archiver.loss()).not.toBeNull();
   leader.isLeading = false;
