@@ -78,7 +78,9 @@ export class Client extends EtcdClient {
 
   /** A client of the same cluster that speaks with one member only. */
   only(endpoint: string): Client {
-    return new Client({ ...this.options, endpoints: [endpoint] });
+    const options = { ...this.options, endpoints: [endpoint] };
+    const isAnonymous = options.withholdsCredentials?.(endpoint);
+    return new Client(isAnonymous ? { ...options, user: undefined, token: undefined } : options);
   }
 
   /** Opens watches in the name of the token's owner; close them apart from the client. */

@@ -1,5 +1,11 @@
 /** `endpoint`: health, status and hashkv, for each endpoint separately. */
-import { AlarmType, EtcdError, errPermissionDenied, type StatusResponse } from "../../api/index.ts";
+import {
+  AlarmType,
+  EtcdError,
+  errPermissionDenied,
+  errUserEmpty,
+  type StatusResponse,
+} from "../../api/index.ts";
 import { utf8 } from "../../base/bytes.ts";
 import { type Client, fromJson } from "../../client/index.ts";
 import {
@@ -17,6 +23,7 @@ import { alarmName } from "./printers/alarm-text.ts";
 import { expiryWarnings } from "./printers/expiry-text.ts";
 import type { EndpointHash, EndpointHealth, EndpointStatus } from "./printers/printer.ts";
 import { errorText, isLostAnswer, type Session, withSession } from "./session.ts";
+import { CredentialsWithheld, usableUrls } from "./tls-downgrade.ts";
 
 const health: Command<ControlContext> = {
   name: "health",
@@ -137,9 +144,13 @@ export async function chosenEndpoints(
   if (!flags.flag("cluster")) return [...session.endpoints];
   try {
     const answer = await session.client.cluster.memberList({ linearizable: true }, session.bounded);
-    const all = answer.members.flatMap((member) => member.clientURLs);
+    const members = answer.members.map(({ name, clientURLs }) => ({
+      name,
+      clientURLs: usableUrls(session.client, clientURLs),
+    }));
+    const all = members.flatMap((member) => member.clientURLs);
     const isOwn = (url: string): boolean => all.indexOf(url) === all.lastIndexOf(url);
-    const started = answer.members.filter(({ clientURLs }) => clientURLs.length > 0);
+    const started = members.filter(({ clientURLs }) => clientURLs.length > 0);
     const names = started
       .filter(({ clientURLs }) => !clientURLs.some(isOwn))
       .map(({ name }) => name);
@@ -170,9 +181,16 @@ export async function onlyWith<T>(
   try {
     await client.logIn();
     return await call(client);
+  } catch (error) {
+    throw lacksCredentials(client, error) ? new CredentialsWithheld(endpoint) : error;
   } finally {
     client.close();
   }
+}
+
+function lacksCredentials({ options }: Client, error: unknown): boolean {
+  if (!options.withholdsCredentials?.(options.endpoints[0]!)) return false;
+  return error instanceof EtcdError && error.message === errUserEmpty.message;
 }
 
 export function complain(context: ControlContext, what: string, error: unknown): void {
@@ -187,9 +205,17 @@ async function healthOf(session: Session, endpoint: string): Promise<EndpointHea
     const failure = await probe(client, session);
     took = durationText(clock.monotonicMs() - startedMs);
     return failure ?? (await activeAlarms(client, session));
-  }).catch(errorText);
+  }).catch((cause) =>
+    cause instanceof CredentialsWithheld ? publicHealth(session, endpoint) : errorText(cause),
+  );
   if (took === "") took = durationText(clock.monotonicMs() - startedMs);
   return { endpoint, health: error === "", took, error };
+}
+
+/** The page needs no credentials, and also checks the quorum and the alarms. Returns "" for a healthy member. */
+async function publicHealth(session: Session, endpoint: string): Promise<string> {
+  const { status, text } = await memberPage(session, endpoint, "/health");
+  return status === 200 ? "" : text.trim() || `HTTP status ${status}`;
 }
 
 /** Returns null if the member answered. A missing permission is also an answer. */
@@ -198,6 +224,7 @@ async function probe(client: Client, session: Session): Promise<string | null> {
     await client.kv.range({ key: utf8("health") }, session.bounded);
     return null;
   } catch (error) {
+    if (lacksCredentials(client, error)) throw error;
     const denied = error instanceof EtcdError && error.message === errPermissionDenied.message;
     return denied ? null : errorText(error);
   }

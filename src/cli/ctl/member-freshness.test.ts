@@ -1,6 +1,7 @@
 import { expect, test } from "bun:test";
 import { errContextDeadlineExceeded, errNoLeader, errPermissionDenied } from "../../api/index.ts";
 import { checkFreshness } from "./member-freshness.ts";
+import { downgradeTest } from "./tls-downgrade.ts";
 
 const header = { cluster_id: 1n, member_id: 1n, revision: 5 };
 const [PLAIN, SECURE] = ["http://plain:2379", "https://secure:2379"];
@@ -34,7 +35,8 @@ test.each([
   ["http://own:2379", { tls: {} }, false],
 ])("credentials for %s with %j are only sent with TLS: %p", async (endpoint, tls, isSecure) => {
   const contacted = isSecure ? [SECURE] : [PLAIN, SECURE];
-  expect(await check(endpoint, { ...tls, user: "root" })).toEqual(["unconfirmed", contacted]);
+  const withholdsCredentials = downgradeTest([endpoint], tls.tls);
+  expect(await check(endpoint, { withholdsCredentials })).toEqual(["unconfirmed", contacted]);
   expect(await check(endpoint, tls)).toEqual(["unconfirmed", [PLAIN, SECURE]]);
 });
 

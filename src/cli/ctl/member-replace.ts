@@ -33,6 +33,7 @@ import { joinVariables } from "./join-variables.ts";
 import { memberId } from "./member-id.ts";
 import { checkedPeerUrls, givenPeerUrls } from "./peer-urls.ts";
 import { errorText, isLostAnswer, type Session, withSession } from "./session.ts";
+import { CredentialsWithheld } from "./tls-downgrade.ts";
 
 const RETRY_MS = 1000;
 /** Number of endpoints that a request tries in a row, while each of them turns out to be a learner. */
@@ -289,7 +290,7 @@ class Replacement {
     );
     return await Promise.any(asked).then(
       () => true,
-      () => false,
+      ({ errors }: AggregateError) => errors.some((error) => error instanceof CredentialsWithheld),
     );
   }
 

@@ -1,5 +1,6 @@
 import { expect, test } from "bun:test";
 import { callOtherMembers } from "./other-members.ts";
+import { downgradeTest } from "./tls-downgrade.ts";
 
 const header = { cluster_id: 1n, member_id: 1n };
 const members = [
@@ -8,11 +9,11 @@ const members = [
 ];
 
 test.each([
-  ["https://own:1", { user: "ann" }, ["https://secure:1"]],
-  ["https://own:1", { token: "secret" }, ["https://secure:1"]],
-  ["https://own:1", {}, ["https://secure:1", "http://plain:1"]],
-  ["http://own:1", { user: "ann" }, ["https://secure:1", "http://plain:1"]],
-])("a session with %s and %j accepts %j", async (own, options, expected) => {
+  ["https://own:1", true, ["https://secure:1"]],
+  ["https://own:1", false, ["https://secure:1", "http://plain:1"]],
+  ["http://own:1", true, ["https://secure:1", "http://plain:1"]],
+])("a session with %s and credentials: %j accepts %j", async (own, hasCredentials, expected) => {
+  const options = hasCredentials ? { withholdsCredentials: downgradeTest([own]) } : {};
   const only = (endpoint) => ({ endpoint, logIn() {}, close() {} });
   const session = { endpoints: [own], client: { options, only } };
   const call = async ({ endpoint }) => ({ cluster_id: endpoint.includes("foreign") ? 2n : 1n });

@@ -1,6 +1,6 @@
 /** Reaches the members that the user has not named, through the URLs that they advertise. */
 import type { MemberListResponse, ResponseHeader } from "../../api/index.ts";
-import { type Client, isTlsByDefault, parseEndpoint } from "../../client/index.ts";
+import type { Client } from "../../client/index.ts";
 import { onlyWith } from "./endpoint-commands.ts";
 import type { Session } from "./session.ts";
 
@@ -11,23 +11,19 @@ export function listMembers(client: Client): Promise<MemberListResponse> {
   return client.cluster.memberList({ linearizable: false }, BRIEF);
 }
 
-/** Sends a request to each member except the one that sent `list`. A response of another cluster is rejected. */
+/**
+ * Sends a request to each member except the one that sent `list`, at the URLs that may receive the session's
+ * credentials. A response of another cluster is rejected.
+ */
 export function callOtherMembers(
   session: Session,
   { header: own, members }: MemberListResponse,
   call: (client: Client) => Promise<ResponseHeader | undefined>,
 ): Promise<{ endpoint: string; revision: number }>[] {
-  const { tls, user, token } = session.client.options;
-  const usesTls = (name: string): boolean => {
-    const parsed = parseEndpoint(name, isTlsByDefault(tls));
-    return "endpoint" in parsed && parsed.endpoint.tls;
-  };
-  // Credentials that the user sends with TLS must not reach another member without it.
-  const needsTls = (user ?? token) !== undefined && usesTls(session.endpoints[0]!);
   return members
     .filter(({ ID }) => ID !== own?.member_id)
     .flatMap(({ clientURLs }) => clientURLs)
-    .filter((endpoint) => !needsTls || usesTls(endpoint))
+    .filter((endpoint) => !session.client.options.withholdsCredentials?.(endpoint))
     .map(async (endpoint) => {
       const header = await onlyWith(session, endpoint, call);
       // An address such as localhost may lead to another cluster.

@@ -14,6 +14,7 @@ import {
 import { Background } from "../../io/index.ts";
 import { commonNameOf } from "../../tls/index.ts";
 import { badArguments, ExitCode, ExitError, type FlagSet } from "../args/index.ts";
+import { downgradeTest } from "../ctl/tls-downgrade.ts";
 import { tlsOptions } from "../ctl/tls-flags.ts";
 import type { ProxyContext } from "./context.ts";
 import { interrupted, proxyEndpoints } from "./endpoints.ts";
@@ -152,10 +153,13 @@ function makeListeners(
 function syncEndpoints({ clock, log }: ProxyContext, flags: FlagSet, client: Client): () => void {
   const intervalMs = flags.number("endpoints-auto-sync-interval");
   if (intervalMs <= 0) return () => {};
+  // The proxy passes on the passwords and tokens of its clients.
+  const isDowngrade = downgradeTest(client.options.endpoints, client.options.tls);
   const sync = async (): Promise<void> => {
     try {
       const { members } = await client.cluster.memberList({}, { timeoutMs: SYNC_MS_MAX });
-      const urls = members.filter(({ isLearner }) => !isLearner).flatMap((each) => each.clientURLs);
+      const voters = members.filter(({ isLearner }) => !isLearner);
+      const urls = voters.flatMap((each) => each.clientURLs).filter((url) => !isDowngrade(url));
       if (urls.length > 0) client.setEndpoints(urls);
     } catch (error) {
       log.warn("failed to update the member list", { error: (error as Error).message });
