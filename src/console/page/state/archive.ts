@@ -7,8 +7,13 @@ export type Range = Timeline["ranges"][number];
 
 export const ARCHIVE_EVERY_MS = 15_000;
 
-export function readArchive(signal: AbortSignal): Promise<ArchiveOverview> {
-  return getJson<ArchiveOverview>("/archive", signal);
+export async function readArchive(signal: AbortSignal): Promise<ArchiveOverview> {
+  const archive = await getJson<ArchiveOverview>("/archive", signal);
+  // During a rolling upgrade, the response may come from a member that reports only the oldest point.
+  for (const timeline of archive.timelines) {
+    timeline.ranges ??= timeline.oldest === null ? [] : [{ from: timeline.oldest, to: null }];
+  }
+  return archive;
 }
 
 /** Returns whether a range contains a revision, or a time that is given as text. */
