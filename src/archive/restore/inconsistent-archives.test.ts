@@ -298,3 +298,29 @@ test("the latest users disable authentication only on request", async () => {
     expect(allowed).not.toThrow();
   }
 });
+
+test.each([
+  ["a corrupt part", (archive) => archive.corrupt("/part/0000000000000003")],
+  ["a missing part", (archive) => archive.remove("/part/0000000000000003")],
+  ["a corrupt manifest", (archive) => archive.corrupt("/base/0000000000000003")],
+])("a base with %s is only replaced by a log that reaches it", async (_, damage) => {
+  const archive = await ScriptedArchive.create();
+  await archive.cluster.writeBase();
+  damage(archive);
+  const now = { kind: "time", wallMs: archive.clock.wallMs() };
+  for (const moment of [LATEST, now]) expect((await archive.restore(moment)).mark.revision).toBe(3);
+
+  archive.remove("/log/0000000000000002");
+  await expect(archive.restore(LATEST)).rejects.toThrow(
+    /the base at entry 3 is corrupt or incomplete, and the log has lost entries 3 to 3.*--entry 2$/,
+  );
+  expect((await archive.restore({ kind: "entry", index: 2 })).mark.revision).toBe(2);
+  expect((await archive.restore({ kind: "revision", revision: 2 })).mark.revision).toBe(2);
+});
+
+test("an intact base is the latest state if the log has lost its end", async () => {
+  const archive = await ScriptedArchive.create();
+  await archive.cluster.writeBase();
+  archive.remove("/log/0000000000000002");
+  expect((await archive.restore(LATEST)).mark.revision).toBe(3);
+});

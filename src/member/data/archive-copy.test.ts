@@ -103,6 +103,17 @@ test("a copy that ends before the entry that was compared is not used", async ()
   expect(await copy(member, { obstacle })).toBe("the restore ended at entry 2 instead of 3");
 });
 
+test("a member's own log makes up for the lost end of its archive", async () => {
+  const member = await archivedMember();
+  await member.cluster.put("c");
+  await member.cluster.writeBase();
+  member.remove("/part/0000000000000004");
+  member.remove("/log/0000000000000003");
+  member.writeLog(member.cluster.entries.slice(-1));
+  member.writeEpoch();
+  expect(await copy(member)).toBe("copied");
+});
+
 test("a fault of the program is not taken for an unusable archive", async () => {
   const copying = copy(await archivedMember(), { openArchive: throwing(FAULT) });
   await expect(copying).rejects.toBe(FAULT);

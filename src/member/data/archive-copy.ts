@@ -168,6 +168,7 @@ async function restore(
       path,
       timeline,
       moment,
+      acceptsLostEnd: true,
       pageCacheBytes,
       memory: restoreMemory(options),
       hashSeed: options.random.uint32(),

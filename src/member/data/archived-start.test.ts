@@ -125,6 +125,20 @@ test.each([
   expect([disk.list("/data"), disk.list("/data/member/snap")]).toEqual([["member"], []]);
 });
 
+test("a member does not take over an archive that has lost its latest state", async () => {
+  const member = await archivedMember();
+  const { files, options, timeline, store, cluster } = member;
+  await cluster.writeBase();
+  member.remove("/part/0000000000000003");
+  member.remove("/log/0000000000000002");
+  const names = [...store.objects.keys()];
+  const start = (hooks) => member.finish(restoreMember(files, options, OPERATOR, timeline, hooks));
+  await expect(start({})).rejects.toThrow("the log has lost entries 3 to 3");
+  expect([...store.objects.keys()]).toEqual(names);
+  // A member that gets its data from its peers only needs the archive's list of members.
+  expect(await start({ mayTakeOver: () => false })).toBeNull();
+});
+
 function isEarly({ name }) {
   return !/\/log\/0*[34]$/.test(name);
 }
