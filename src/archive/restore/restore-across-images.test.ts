@@ -115,6 +115,20 @@ test("a restore whose image has lost a part ends a range, and the next base begi
   expect(check.gapEndMs).toBe((await ranges())[1].from.wallMs);
 });
 
+test("a lost manifest is noticed if the log since the latest base names its image", async () => {
+  const { store, log, cluster, live, keysAt } = await restoredCluster();
+  const missing = async () => (await surveyTimeline(log.files, cluster.timeline)).missing;
+  await store.remove("images/0000000000000005/ffffffffffffffff/manifest");
+  expect(await missing()).toBeNull();
+
+  await store.remove(`images/0000000000000005/${live.id}/manifest`);
+  expect(await missing()).toBe(`the manifest of the image of restore ${live.id} is missing`);
+  await expect(keysAt({ kind: "newest" })).rejects.toThrow("manifest is missing");
+
+  await cluster.writeBase();
+  expect(await missing()).toBeNull();
+});
+
 test("retention keeps images for as long as a replay can reach their entries", async () => {
   const { clock, store, log, cluster, keysAt, verify } = await restoredCluster();
   const prune = () => pruneTimelines(log.files, clock.wallMs() - DAY_MS);

@@ -45,7 +45,16 @@ export async function findMissingImage(
   if (revision - mark.revision < RESTORE_MARGIN_REVISIONS) return null;
   const restores = await findLostRestores(archive, timeline, logNumber);
   const lost = restores.find(({ before }) => before.index >= mark.index);
-  return lost === undefined ? null : `parts of the image of restore ${lost.id} are missing`;
+  if (lost !== undefined) return `parts of the image of restore ${lost.id} are missing`;
+  // The log is listed first, so that it cannot name an image that the listing shows during its upload.
+  const log = await listLogFrom(archive, timeline, logNumber);
+  for await (const image of imagesWithoutManifest(archive, clusterOf(timeline))) {
+    const before = await markBefore(archive, log, image);
+    if (before !== null && before.index >= mark.index) {
+      return `the manifest of the image of restore ${image.id} is missing`;
+    }
+  }
+  return null;
 }
 
 /** Searches the log from object `number` on. The oldest restore is first. */
@@ -79,6 +88,20 @@ async function* brokenImages(
     if (image?.digests.some((digest) => !names.has(imagePartName(prefix, digest)))) {
       yield { id, wallMs: image.wallMs, modifiedMs };
     }
+  }
+}
+
+/** Most of these are interrupted uploads, so only the short log since a base is worth searching for them. */
+async function* imagesWithoutManifest(
+  archive: ArchiveFiles,
+  clusterId: bigint,
+): AsyncGenerator<BrokenImage> {
+  const objects = await archive.list(imagesOf(clusterId));
+  for (const [id, own] of Map.groupBy(objects, ({ name }) => name.split("/")[2]!)) {
+    const manifest = imageManifestName(imagePrefix(clusterId, id));
+    if (own.some(({ name }) => name === manifest)) continue;
+    const modifiedMs = own.reduce((latest, part) => Math.max(latest, part.modifiedMs), 0);
+    yield { id, wallMs: modifiedMs, modifiedMs };
   }
 }
 
