@@ -9,6 +9,7 @@ import { RestoreFixture } from "../testing/restore-fixture.ts";
 import { ScriptedCluster } from "../testing/scripted-cluster.ts";
 import { beginEpoch } from "../timeline/begin-epoch.ts";
 import { coverageOf } from "../timeline/coverage.ts";
+import { findMissingImage } from "../timeline/lost-restores.ts";
 import { surveyTimeline } from "../timeline/survey.ts";
 import { endOfTimeline } from "../timeline/timeline-end.ts";
 import { GapCheck } from "../writer/gap-check.ts";
@@ -128,6 +129,22 @@ test("a lost manifest is noticed if the log since the latest base names its imag
   await cluster.writeBase();
   expect(await missing()).toBeNull();
 });
+
+test.each(["part/", "manifest"])(
+  "a base that includes a restore does not need its %s, even if the log after it has the entry",
+  async (name) => {
+    const { store, log, cluster, live } = await restoredCluster();
+    await store.remove((await store.list(`images/0000000000000005/${live.id}/${name}`))[0].name);
+    const missingAfter = (index) => {
+      const base = { mark: { index, revision: 2 }, logNumber: 0 };
+      return findMissingImage(log.files, cluster.timeline, base, 3e9);
+    };
+    expect([await missingAfter(2), await missingAfter(3)]).toEqual([
+      expect.stringContaining(live.id),
+      null,
+    ]);
+  },
+);
 
 test("retention keeps images for as long as a replay can reach their entries", async () => {
   const { clock, store, log, cluster, keysAt, verify } = await restoredCluster();
