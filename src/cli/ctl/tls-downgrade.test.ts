@@ -95,6 +95,12 @@ test("a member with both kinds of URL is reached with TLS", async () => {
   expect(plain.calls).toEqual([]);
 });
 
+test("a member that has not started has no URL to reach or to warn about", async () => {
+  using secure = await startSecureMember((url) => [{ ID: 1n, clientURLs: [url] }, { ID: 2n }]);
+  const { code, stderr } = await secure.run(`endpoint status --cluster ${USER}`);
+  expect([code, stderr]).toEqual([0, ""]);
+});
+
 test("without credentials, a rejection is passed on unchanged", async () => {
   using plain = await startPlainMember();
   using secure = await startSecureMember(() => [{ clientURLs: [plain.url] }]);
