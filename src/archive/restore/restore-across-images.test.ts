@@ -116,6 +116,31 @@ test("a restore whose image has lost a part ends a range, and the next base begi
   expect(check.gapEndMs).toBe((await ranges())[1].from.wallMs);
 });
 
+test("a range ends at the first of several losses", async () => {
+  const { store, log, cluster, live } = await restoredCluster();
+  const losePart = async (id) =>
+    store.remove((await store.list(`images/0000000000000005/${id}/part/`))[0].name);
+  const end = async () => (await coverageOf(log.files, cluster.timeline)).ranges[0].to;
+  const firstId = live.id;
+  for (const key of ["b", "c", "d"]) {
+    await log.advance(10_000);
+    await cluster.put(key);
+  }
+  await live.prepare(new RestoreFixture());
+  // This image is listed before that of the first restore.
+  live.id = "0000000000000000";
+  const image = { clusterId: 5n, id: live.id, disk: live.disk, path: "image", revisionGap: 3e9 };
+  await storeImage(log.files, image);
+  await cluster.archiveEntry(live.restore());
+  await losePart(live.id);
+  const { index } = await end();
+
+  await store.remove((await store.list(`${cluster.timeline}/log/`)).at(-2).name);
+  expect(await end()).toMatchObject({ index: index - 1 });
+  await losePart(firstId);
+  expect(await end()).toMatchObject({ revision: 2 });
+});
+
 test("a lost manifest is noticed if the log since the latest base names its image", async () => {
   const { store, log, cluster, live, keysAt } = await restoredCluster();
   const missing = async () => (await surveyTimeline(log.files, cluster.timeline)).missing;

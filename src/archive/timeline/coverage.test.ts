@@ -1,4 +1,5 @@
 import { expect, test } from "bun:test";
+import { timelineObject } from "../format/names.ts";
 import { ArchiveFixture } from "../testing/archive-fixture.ts";
 import { ArchivingMember } from "../testing/archived-log.ts";
 import { GapCheck } from "../writer/gap-check.ts";
@@ -125,6 +126,13 @@ test("the empty database begins a range, unless the log has a gap and there is a
   await log.advance(AUDIT_MS);
   await write(2);
   expect(await expectTruth()).toEqual(["open"]);
+});
+
+test("a timeline whose description is lost begins with its first base", async () => {
+  const { log, timeline, coverage } = await setup(1000, true);
+  await log.store.remove(timelineObject(timeline));
+  const [{ index }] = (await log.files.listing(timeline, "base")).bases;
+  expect((await coverage()).ranges).toMatchObject([{ from: { index }, to: null }]);
 });
 
 test("a new cluster can be restored before it has written anything", async () => {

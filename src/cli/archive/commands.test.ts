@@ -68,6 +68,22 @@ test("verify fails if an object of any timeline is corrupt", async () => {
   }
 });
 
+test("list shows each range with times that lie inside it, and names a gap", async () => {
+  const { run } = await newArchive();
+  const mark = (wallMs, revision) => ({ wallMs, revision });
+  const ranges = [
+    { from: mark(1001, 2), to: mark(5999, 3) },
+    { from: mark(8000, 7), to: mark(9000, 8) },
+  ];
+  expect(await run("list @")).not.toContain("objects are missing");
+  using coverage = spyOn(archives, "coverageOf").mockResolvedValue({ ranges, hasGap: true });
+  expect(await run("list @")).toMatch(
+    /:02\D.*:05\D.* 2 to 3 .*\n.*:08\D.*:09\D.* 7 to 8 .*\n(.*\n)*.*objects are missing/,
+  );
+  coverage.mockResolvedValue({ ranges: [], hasGap: false });
+  expect(await run("list @")).not.toMatch(/\d to \d/);
+});
+
 test("prune warns if the store forbids removals, but fails if it is unavailable", async () => {
   const { run, timelines } = await newArchive();
   const line = `prune @ --keep=0s --timeline=${timelines[0]}`;
