@@ -54,7 +54,7 @@ async function setup(objectsPerMerge = 1000, isNew = false) {
   }
   const restore = (moment) => fixture.restore(moment);
   const { archiver } = member;
-  return { log, timeline, archiver, write, remove, coverage, expectTruth, restore };
+  return { log, timeline, member, archiver, write, remove, coverage, expectTruth, restore };
 }
 
 test.each([1000, 4])("an intact archive that merges %i objects has one range", async (count) => {
@@ -103,6 +103,21 @@ test("a time in the lost end of the log is refused, although a later base exists
   await restore({ kind: "time", wallMs: lastMs });
   await expect(restore({ kind: "time", wallMs: lastMs + 1 })).rejects.toThrow("has lost entries");
   expect(await expectTruth()).toEqual(["closed", "open"]);
+});
+
+test("the latest of three bases shows that the end of the log is lost", async () => {
+  const { log, timeline, write, remove, coverage, restore } = await setup();
+  const listing = (folder) => log.files.listing(timeline, folder);
+  await remove("log", -5);
+  await log.advance(AUDIT_MS);
+  await write(8);
+  const kept = (await listing("log")).logs.length - 3;
+  await remove("log", kept);
+  await log.advance(AUDIT_MS);
+  while ((await listing("log")).logs.length > kept) await remove("log", -1);
+  expect((await listing("base")).bases).toHaveLength(3);
+  const wallMs = (await coverage()).ranges[1].to.wallMs + 2;
+  await expect(restore({ kind: "time", wallMs })).rejects.toThrow("has lost entries");
 });
 
 test("a base that lacks a part, or the log after it, begins no range", async () => {
@@ -158,7 +173,7 @@ test("a gap has no end before a later base exists, and a failed check keeps the 
 });
 
 test("the leader names a gap as soon as a later base exists, and lists the log only rarely", async () => {
-  const { log, archiver, write, remove, coverage } = await setup();
+  const { log, member, archiver, write, remove, coverage } = await setup();
   await archiver.checkGaps();
   await remove("log", -5);
   await archiver.checkGaps();
@@ -171,4 +186,6 @@ test("the leader names a gap as soon as a later base exists, and lists the log o
   log.store.faults = { next: () => ++requests && "refused" };
   await archiver.checkGaps();
   expect(requests).toBe(0);
+  member.isLeading = false;
+  expect(archiver.gapEndMs()).toBeNull();
 });

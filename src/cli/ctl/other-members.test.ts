@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test";
-import { callOtherMembers } from "./other-members.ts";
+import { callOtherMembers, prepareFallback } from "./other-members.ts";
 import { downgradeTest } from "./tls-downgrade.ts";
 
 const header = { cluster_id: 1n, member_id: 1n };
@@ -19,4 +19,10 @@ test.each([
   const call = async ({ endpoint }) => ({ cluster_id: endpoint.includes("foreign") ? 2n : 1n });
   const results = await Promise.allSettled(callOtherMembers(session, { header, members }, call));
   expect(results.flatMap(({ value }) => value?.endpoint ?? [])).toEqual(expected);
+});
+
+test("a command continues without a fallback if the members cannot be listed", async () => {
+  const cluster = { memberList: () => Promise.reject(new Error("denied")) };
+  const fallBack = await prepareFallback({ endpoints: ["https://own:1"], client: { cluster } });
+  expect(fallBack).not.toThrow();
 });
