@@ -1,13 +1,7 @@
 /** `endpoint`: health, status and hashkv, for each endpoint separately. */
-import {
-  AlarmType,
-  EtcdError,
-  errPermissionDenied,
-  errUserEmpty,
-  type StatusResponse,
-} from "../../api/index.ts";
+import { AlarmType, EtcdError, errPermissionDenied, type StatusResponse } from "../../api/index.ts";
 import { utf8 } from "../../base/bytes.ts";
-import { type Client, fromJson } from "../../client/index.ts";
+import { type Client, fromJson, isTokenError } from "../../client/index.ts";
 import {
   boolFlag,
   type Command,
@@ -190,7 +184,7 @@ export async function onlyWith<T>(
 
 function lacksCredentials({ options }: Client, error: unknown): boolean {
   if (!options.withholdsCredentials?.(options.endpoints[0]!)) return false;
-  return error instanceof EtcdError && error.message === errUserEmpty.message;
+  return error instanceof EtcdError && isTokenError(error);
 }
 
 export function complain(context: ControlContext, what: string, error: unknown): void {

@@ -4,7 +4,14 @@ import { once } from "node:events";
 import { connect } from "node:net";
 import { createServer } from "node:tls";
 import { makeAuthority } from "../../../test/support/certificates.ts";
-import { errAuthNotEnabled, errUnhealthy, errUserEmpty } from "../../api/index.ts";
+import {
+  EtcdError,
+  errAuthNotEnabled,
+  errNotSupportedForLearner,
+  errUnhealthy,
+  errUserEmpty,
+  GrpcCode,
+} from "../../api/index.ts";
 import { Client } from "../../client/index.ts";
 import { BunClock } from "../../io/bun/index.ts";
 import { silentLogger } from "../../io/index.ts";
@@ -13,6 +20,7 @@ import { proxyProgram } from "../proxy/index.ts";
 import { startLocalMember } from "../testing/local-member.ts";
 import { runLine, skipPauses } from "../testing/run-line.ts";
 import { startScriptedMember } from "../testing/scripted-member.ts";
+import * as pages from "./doctor/json-pages.ts";
 import { memberPage } from "./member-page.ts";
 import { runControl } from "./run-control.ts";
 import { downgradeTest } from "./tls-downgrade.ts";
@@ -84,6 +92,27 @@ test.each([USER, "--auth-jwt-token=secret"])("%s goes only to a named http URL",
   expect(stderr).toContain(`no credentials were sent to ${plain.url}, because it has no TLS`);
   expect((await secure.run(`${line} --endpoints=${plain.url}`)).code).toBe(0);
   expect(plain.secrets).toContain("secret");
+});
+
+test("etcd's rejection of an anonymous maintenance call is explained too", async () => {
+  using plain = await startScriptedMember({
+    Defragment: new EtcdError(GrpcCode.Unknown, "auth: user name is empty"),
+  });
+  const url = `http://${plain.endpoint}`;
+  using secure = await startSecureMember(() => [{ ID: 2n, clientURLs: [url] }]);
+  const { stderr } = await secure.run(`defrag --cluster ${USER}`);
+  expect(stderr).toContain(`no credentials were sent to ${url}`);
+});
+
+test("doctor says why it cannot use the voter that a learner names", async () => {
+  using voter = await startScriptedMember({ MemberList: errUserEmpty });
+  const endpoint = `http://${voter.endpoint}`;
+  using learner = await startSecureMember(null, { MemberList: errNotSupportedForLearner });
+  using _ = spyOn(pages, "jsonPage").mockImplementation(async (_session, _url, path) =>
+    path === "/cluster" ? { members: [{ endpoint, isReachable: true }] } : undefined,
+  );
+  const { stdout } = await learner.run("doctor --auth-jwt-token=secret");
+  expect(stdout).toContain(`no credentials were sent to ${endpoint}`);
 });
 
 test("a member with both kinds of URL is reached with TLS", async () => {
