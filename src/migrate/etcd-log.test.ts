@@ -98,6 +98,8 @@ test("a log ends before a record that was cut short, and damage is refused", () 
   expect(read(cut).hardState.commit).toBe(5);
   const short = ETCD_LOG_BYTES.slice(0, -4);
   expect(read(short).tornEnd).toEndWith(`offset ${last}`);
+  const lengthOnly = ETCD_LOG_BYTES.slice(0, last + 8);
+  expect(read(lengthOnly).tornEnd).toEndWith(`offset ${last}`);
   const changed = whole.slice();
   changed[last + 20]! ^= 1;
   expect(() => read(changed)).toThrow(`corrupt at offset ${last}: crc mismatch`);

@@ -181,8 +181,11 @@ test("an HTTP page without TLS gets no token", async () => {
   expect(page.text).toBe("null");
 });
 
-test("the proxy does not switch from TLS to an advertised http URL", async () => {
-  using secure = await startSecureMember((url) => [{ clientURLs: ["http://127.0.0.1:1", url] }]);
+test("the proxy does not switch from TLS to an advertised http URL, or to a learner", async () => {
+  using secure = await startSecureMember((url) => [
+    { clientURLs: ["http://127.0.0.1:1", url] },
+    { clientURLs: [`${url}/`], isLearner: true },
+  ]);
   const synced = Promise.withResolvers();
   using _ = spyOn(Client.prototype, "setEndpoints").mockImplementation(synced.resolve);
   const onInterrupt = (stop) => {
