@@ -313,7 +313,7 @@ test.each([
 
   archive.remove("/log/0000000000000002");
   await expect(archive.restore(LATEST)).rejects.toThrow(
-    /the base at entry 3 is corrupt or incomplete, and the log has lost entries 3 to 3.*--entry 2$/,
+    /the base at entry 3 is corrupt or incomplete, and the log has lost entries 3 to 3.*util restore.*--entry 2$/,
   );
   expect((await archive.restore({ kind: "entry", index: 2 })).mark.revision).toBe(2);
   expect((await archive.restore({ kind: "revision", revision: 2 })).mark.revision).toBe(2);
@@ -359,6 +359,7 @@ test("a log that was continued after it had lost its end has the latest state", 
 test.each([
   ["a copy has stored the log after the bases", (name, ms) => (name.includes("/log/") ? 1e15 : ms)],
   ["the store's clock is behind", (_, ms) => ms - 3_600_000],
+  ["all objects have the same timestamp", () => 0],
 ])("a lost end is noticed if %s", async (_, timeOf) => {
   const archive = await archiveWithLostEnd();
   const { modifiedMs } = archive.store;
