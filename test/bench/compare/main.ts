@@ -140,7 +140,8 @@ async function main(): Promise<void> {
   if (refusal) console.log(refusal);
   else if (Object.keys(run.rounds).length > 0) {
     for (const table of tables) storeRun(table, run);
-    tables.forEach(publish);
+    // The other tables may say that their conditions are those of the first.
+    (Object.keys(TABLES) as Table[]).forEach(publish);
   }
   if (failures > 0) fail(`${failures} measurements failed`);
 }
