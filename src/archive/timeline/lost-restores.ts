@@ -46,7 +46,7 @@ export async function findMissingImage(
   const restores = await findLostRestores(archive, timeline, logNumber);
   const lost = restores.find(({ before }) => before.index >= mark.index);
   if (lost !== undefined) return `parts of the image of restore ${lost.id} are missing`;
-  // The log is listed first, so that it cannot name an image that the listing shows during its upload.
+  // List the log before the images. Otherwise, an upload that completes in between would be reported as lost.
   const log = await listLogFrom(archive, timeline, logNumber);
   for await (const image of imagesWithoutManifest(archive, clusterOf(timeline))) {
     const before = await markBefore(archive, log, image);
@@ -91,7 +91,10 @@ async function* brokenImages(
   }
 }
 
-/** Most of these are interrupted uploads, so only the short log since a base is worth searching for them. */
+/**
+ * Yields the images that have parts but no manifest. An interrupted upload leaves the same objects, so the caller must
+ * check whether the log refers to the image.
+ */
 async function* imagesWithoutManifest(
   archive: ArchiveFiles,
   clusterId: bigint,

@@ -206,7 +206,7 @@ async function healthOf(session: Session, endpoint: string): Promise<EndpointHea
   return { endpoint, health: error === "", took, error };
 }
 
-/** The page needs no credentials, and also checks the quorum and the alarms. Returns "" for a healthy member. */
+/** Returns the error that `/health` reports, or "". That page checks the quorum and the alarms without credentials. */
 async function publicHealth(session: Session, endpoint: string): Promise<string> {
   const { status, text } = await memberPage(session, endpoint, "/health");
   return status === 200 ? "" : text.trim() || `HTTP status ${status}`;

@@ -21,7 +21,7 @@ export function downgradeTest(
   };
 }
 
-/** Leaves out those URLs of one member that would reject the client for lack of credentials, unless all would. */
+/** Returns the URLs of a member that may receive the client's credentials, or all of its URLs if none may. */
 export function usableUrls(client: Client, urls: readonly string[]): readonly string[] {
   const usable = urls.filter((url) => !client.options.withholdsCredentials?.(url));
   // There is no token while authentication is disabled.
