@@ -1,4 +1,4 @@
-/** The README's table: a few rows with plain names, and the row in which the default executable is furthest behind. */
+/** The README's table: a few rows with plain names, and a sentence on the default executable's worst result. */
 import { figure } from "./report.ts";
 import type { Result } from "./run.ts";
 import { type Measurement, SCENARIOS } from "./workloads.ts";
@@ -26,27 +26,23 @@ export function readmeText(etcdVersion: string, results: ReadonlyMap<Measurement
       return { ...row, load: measurement.name, values, factor };
     }),
   );
-  const names = new Map(
-    ROWS.map(([name, load, key]) => [
-      all.find((row) => row.load.startsWith(load) && row.key === key),
-      name,
-    ]),
-  );
-  const [worst] = all.filter(({ factor }) => factor >= 0).sort((a, b) => a.factor - b.factor);
-  if (worst) {
-    const unit = worst.unit.replace(/^(?!p\d)./, (letter) => letter.toUpperCase());
-    names.set(
-      worst,
-      `${names.get(worst) ?? `${unit} for ${worst.load}`} (cairn's worst result of that run)`,
-    );
-  }
-  const lines = [...names].map(([{ values, digits }, name]) => {
-    const cells = values.map((value) =>
-      value === undefined ? "not measured" : figure(value, digits),
-    );
-    return `| ${[name, ...cells].join(" | ")} |`;
+  const lines = ROWS.map(([name, load, key]) => {
+    const row = all.find((each) => each.load.startsWith(load) && each.key === key);
+    return `| ${[name, ...cellsOf(row)].join(" | ")} |`;
   });
-  return [`| | etcd ${etcdVersion} | cairn | cairn AOT |`, "|---|--:|--:|--:|", ...lines].join(
-    "\n",
-  );
+  const table = [`| | etcd ${etcdVersion} | cairn | cairn AOT |`, "|---|--:|--:|--:|", ...lines];
+  const [worst] = all.filter(({ factor }) => factor >= 0).sort((a, b) => a.factor - b.factor);
+  return [...table, ...(worst ? ["", worstResultText(worst)] : [])].join("\n");
+}
+
+function worstResultText(row): string {
+  const [etcd, cairn] = cellsOf(row);
+  const [, quantity, unit = ""] = /^(.*?)(?: in( ms| MiB))?$/.exec(row.unit);
+  const subject = quantity.replace(/^per second/, "rate $&").replace(/^p\d[\d.]*$/, "$& latency");
+  const figures = `${cairn}${unit}, against ${etcd}${unit} for etcd`;
+  return `cairn's worst result in that run was the ${subject} with the load "${row.load}": ${figures}.`;
+}
+
+function cellsOf({ values, digits }): string[] {
+  return values.map((value) => (value === undefined ? "not measured" : figure(value, digits)));
 }

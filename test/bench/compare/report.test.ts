@@ -103,15 +103,9 @@ test("the degraded table has its own place on the page", () => {
 });
 
 test.each([
-  [
-    "p999Ms",
-    "| p99.9 latency at 100 puts per second, in ms (cairn's worst result of that run) | 2.0 | 9.0 | 3.0 |",
-  ],
-  [
-    "pauseMs",
-    "| Longest pause in ms for a rolling restart (cairn's worst result of that run) | 2 | 9 | 3 |",
-  ],
-])("the README has both executables, and the worst row if that is %s", (worst, line) => {
+  ["p999Ms", /the p99.9 latency with the load "a quiet .*": 9.0 ms, against 2.0 ms for etcd.$/],
+  ["pauseMs", /the longest pause with the load "a rolling restart": 9 ms, against 2 ms for etcd.$/],
+])("the README has both executables, and names the worst result if that is %s", (worst, line) => {
   const results = new Map(
     measurements.map((measurement) => {
       const rounds = (value, ofWorst = value) => [
@@ -125,6 +119,7 @@ test.each([
   const readme = readFileSync(join(import.meta.dir, "../../../README.md"), "utf8");
   const text = replaceGenerated(readme, readmeText("3.7.1", results));
   expect(text).toContain("| Puts per second, 64 clients | 2 | 4 | 3 |");
-  expect(text.split("\n").filter((each) => each.includes("worst result"))).toEqual([line]);
+  const sentences = text.split("\n").filter((each) => each.includes("worst result"));
+  expect(sentences).toEqual([expect.stringMatching(line)]);
   expect(reportText("", results)).toContain("| CPU seconds | 2.00 | 4.00 | **0.50** | **3.00** |");
 });
