@@ -27,6 +27,38 @@ test.each([
 });
 
 test.each([
+  ["before", 0],
+  ["between", 1],
+  ["after", 2],
+])("a merge %s the two listings hides no part of the log", async (_, listingsBefore) => {
+  // Either listing may reach the store first, and the merge may cover the start of the log or its middle.
+  for (const slower of ["/log/", "/merged/"]) {
+    for (const first of [9, 11, 13]) {
+      const store = new FaultStore();
+      for (let at = 9; at <= 20; at++) store.objects.set(single(at), EMPTY_BYTES);
+      const [list, served] = [store.list.bind(store), Promise.withResolvers()];
+      const merge = () => {
+        store.objects.set(merged(first, 16), EMPTY_BYTES);
+        for (let at = first; at <= 16; at++) store.objects.delete(single(at));
+      };
+      if (listingsBefore === 0) merge();
+      store.list = async (prefix) => {
+        if (prefix.includes(slower)) await served.promise;
+        const objects = await list(prefix);
+        if (store.calls.list === listingsBefore) merge();
+        served.resolve();
+        return objects;
+      };
+      const archive = new ArchivedLog(store).files;
+      archive.hasListedMerged = true;
+      const { files, gap } = logAfter(await listLogFrom(archive, TIMELINE, 10), 10);
+      expect([files[0].first <= 11, files.at(-1).name, gap]).toEqual([true, single(20), null]);
+      expect(store.objects.has(merged(first, 16))).toBe(true);
+    }
+  }
+});
+
+test.each([
   ["honors", true],
   ["unsorted", false],
 ])("the first listing of a log skips its delete markers (store: %s)", async (kind, skips) => {
