@@ -124,6 +124,8 @@ const watching: ControlCommand[] = [
 const maintenanceMask: ControlCommand["mask"] = [
   [/\b\d+(?:\.\d+)? [kMG]?B\b/g, "<size>"],
   [/3\.\d+\.\d+/g, "<version>"],
+  // The reference may be a release of etcdctl that still prints the term twice (etcd#22207).
+  [/(?<="RaftIndex" : .*\n)"RaftTerm" : .*\n/g, ""],
   [/("(?:dbSize|dbSizeInUse|raftIndex|raftAppliedIndex|raftTerm)":)\d+/g, "$1<n>"],
   [/("(?:DBSize|DBSizeInUse|RaftIndex|RaftTerm|RaftAppliedIndex)" : )\d+/g, "$1<n>"],
   [/, \d+, \d+, \d+, \n/g, ", <term>, <index>, <index>, \n"],

@@ -87,7 +87,6 @@ test("endpoint status as fields and as JSON", () => {
 "Leader" : 10276657743932975437
 "IsLearner" : false
 "RaftIndex" : 44
-"RaftTerm" : 2
 "RaftAppliedIndex" : 44
 "Errors" : []
 "Endpoint" : "127.0.0.1:2379"

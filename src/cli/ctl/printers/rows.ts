@@ -64,7 +64,6 @@ export const STATUS_FIELDS: readonly Field<EndpointStatus>[] = [
   { name: "Leader", value: ({ status }) => status.leader },
   { name: "IsLearner", value: ({ status }) => status.isLearner },
   { name: "RaftIndex", value: ({ status }) => status.raftIndex },
-  { name: "RaftTerm", value: ({ status }) => status.raftTerm },
   { name: "RaftAppliedIndex", value: ({ status }) => status.raftAppliedIndex },
   { name: "Errors", value: ({ status }) => `[${status.errors.join(" ")}]` },
   { name: "Endpoint", value: ({ endpoint }) => goQuoteText(endpoint) },
