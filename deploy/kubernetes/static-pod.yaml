@@ -18,7 +18,7 @@ spec:
       type: RuntimeDefault
   containers:
     - name: etcd
-      image: cairn:v0.15.0
+      image: cairn:v0.16.0
       imagePullPolicy: IfNotPresent
       command:
         - etcd

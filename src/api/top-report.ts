@@ -39,16 +39,16 @@ export interface WatchUse {
 export interface SpaceUse {
   readonly name: string;
   readonly bytes: number;
-  /** Change within `growthSeconds`. Members of older releases do not tell it. */
-  readonly grownBytes?: number | undefined;
+  /** Change within `growthSeconds`. */
+  readonly grownBytes: number;
   readonly keys: number;
 }
 
 export interface TopReport extends CallUseReport {
   readonly watches: readonly WatchUse[];
   readonly space: readonly SpaceUse[];
-  /** Space of keys and history that `space` does not explain. Members of older releases omit it. */
-  readonly unattributedBytes?: number;
+  /** Space of keys and history that `space` does not explain. */
+  readonly unattributedBytes: number;
   /** Time over which the growth of prefixes is known, up to an hour. */
   readonly growthSeconds?: number;
 }

@@ -11,7 +11,7 @@ import { cpSync, readdirSync, realpathSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { parseArgs } from "node:util";
 import manifest from "../../../package.json" with { type: "json" };
-import { PREVIOUS_VERSION } from "../../../src/base/version.ts";
+import { ETCD_VERSION, PREVIOUS_VERSION } from "../../../src/base/version.ts";
 import { allCommandBlocks } from "../../e2e/documents/command-blocks.ts";
 import { ENGINES } from "../../e2e/documents/page-steps.ts";
 import { stepOf } from "../../e2e/documents/steps.ts";
@@ -169,18 +169,21 @@ function switchRelease(image: string, release: string): void {
   );
   first.do(`tag=${image}\n${page(SET_CONFIG)}`);
   const commands = page("wait_for_members\nrestart_with", { "with $tag": `with ${image}` });
-  assert.match(third.do(`tag=v3.7.1-cairn.${release}\n${commands}`), /this node runs/);
+  assert.match(third.do(`tag=v${ETCD_VERSION}-cairn.${release}\n${commands}`), /this node runs/);
   assert.equal(programOf(third), release);
 }
 
-/** Installed clusters may have the tag v3.7.1, which kubeadm takes for a later one than the manual's tags. */
+/** Installed clusters may have etcd's version as their tag, which kubeadm takes for a later one than the manual's tags. */
 function rollBackAndUpgrade(): void {
   const load = page("tar -xzOf", { [manifest.version]: PREVIOUS_VERSION }).replace(/.*\n/, "");
   writePreviousImage(third.path(`opt/${/cairn-v\S+/.exec(load)![0]}`));
   third.do(`${load}\n${load.replaceAll(`-cairn.${PREVIOUS_VERSION}`, "")}`);
-  switchRelease("v3.7.1", PREVIOUS_VERSION);
-  eventually(third, "kubectl -n kube-system get pod etcd-n3 -o yaml | grep 'etcd:v3.7.1$'");
-  switchRelease(`v3.7.1-cairn.${manifest.version}`, manifest.version);
+  switchRelease(`v${ETCD_VERSION}`, PREVIOUS_VERSION);
+  eventually(
+    third,
+    `kubectl -n kube-system get pod etcd-n3 -o yaml | grep 'etcd:v${ETCD_VERSION}$'`,
+  );
+  switchRelease(`v${ETCD_VERSION}-cairn.${manifest.version}`, manifest.version);
   expectCluster();
 }
 
@@ -404,7 +407,7 @@ function replaceVolume(): void {
 const STEPS: readonly (readonly [name: string, run: () => void])[] = [
   ["a new cluster of three nodes", createCluster],
   ["a node without its data starts no second cluster", preventSecondCluster],
-  ["a rollback of one member, and its upgrade from the tag v3.7.1", rollBackAndUpgrade],
+  ["a rollback of one member, and its upgrade from a tag without a suffix", rollBackAndUpgrade],
   ["an encrypted archive in S3", enableArchive],
   ["a restore, after which a Service follows its pods", restore],
   ["two nodes are lost and replaced", recoverQuorum],

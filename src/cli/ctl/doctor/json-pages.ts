@@ -31,10 +31,8 @@ const PAGES = {
     ),
   }),
   "/debug/top": z.object({
-    space: z.array(
-      z.object({ name: z.string(), bytes: number, keys: number, grownBytes: z.optional(number) }),
-    ),
-    unattributedBytes: z.optional(number),
+    space: z.array(z.object({ name: z.string(), bytes: number, keys: number, grownBytes: number })),
+    unattributedBytes: number,
   }),
   /** Only root gets the reports, which are listed by member ID. */
   "/debug/vars": z.object({
