@@ -193,6 +193,20 @@ test("a member that stops ends the calls that wait", async () => {
   expect(stream.error?.message).toBe("election: observe closed early");
 });
 
+test("a leader that has proclaimed a new value still loses its key with its lease", async () => {
+  const { world, campaign } = await setup();
+  const { election, lease } = world.member.services;
+  const { leader } = (await campaign(1n, "first")).response;
+  const successor = await campaign(2n, "successor");
+  election.proclaim({ leader, value: utf8("second") }, newTestCall());
+  await world.settle();
+  expect([world.get("line/1"), successor.response]).toEqual(["second", null]);
+  lease.leaseRevoke({ ID: 1n }, newTestCall());
+  await world.settle();
+  expect(world.get("line/1")).toBeNull();
+  expect(successor.response.leader.lease).toBe(2n);
+});
+
 test("what locks and elections write for their clients is in the audit log", async () => {
   let text = "";
   const write = (lines: Uint8Array) => {
