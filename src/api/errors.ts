@@ -3,6 +3,7 @@
  * text, so a changed letter breaks them. Two errors have the code Unknown (2) although etcd names
  * another one, because clients of real servers see it so.
  */
+import { NO_SPACE } from "../base/error-texts.ts";
 
 /** gRPC status codes. */
 export const GrpcCode = {
@@ -89,7 +90,7 @@ export const errFutureRev = new EtcdError(
   11,
   "etcdserver: mvcc: required revision is a future revision",
 );
-export const errNoSpace = new EtcdError(8, "etcdserver: mvcc: database space exceeded");
+export const errNoSpace = new EtcdError(8, `etcdserver: mvcc: ${NO_SPACE}`);
 export const errLeaseNotFound = new EtcdError(5, "etcdserver: requested lease not found");
 export const errLeaseExist = new EtcdError(9, "etcdserver: lease already exists");
 export const errLeaseTTLTooLarge = new EtcdError(11, "etcdserver: too large lease TTL");

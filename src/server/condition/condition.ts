@@ -1,5 +1,7 @@
 /** Turns the facts about a member into its condition. */
+
 import { EtcdError, errNoLeader, GrpcCode } from "../../api/index.ts";
+import { AWAITING_RESTORE } from "../../base/error-texts.ts";
 import type { RestrictedState, Restriction } from "./restrictions.ts";
 
 /** Why a member has opened its client ports although it is not ready. */
@@ -41,7 +43,7 @@ export interface Condition {
 
 const errAwaitingRestore = new EtcdError(
   GrpcCode.FailedPrecondition,
-  "etcdserver: the cluster was started with --await-restore, and serves no keys until `cairn ctl restore` has run",
+  `etcdserver: ${AWAITING_RESTORE}, and serves no keys until \`cairn ctl restore\` has run`,
 );
 
 /** Every request reads the condition, so the usual one is not allocated. */

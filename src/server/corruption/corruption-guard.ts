@@ -7,7 +7,9 @@
  * Until its database is replaced, the member rejects writes and serves the reads that touch no corrupt
  * page. A linearizable read also requires that the cluster has changed nothing since.
  */
+
 import { EtcdError, GrpcCode } from "../../api/index.ts";
+import { CORRUPT_DATABASE } from "../../base/error-texts.ts";
 import { rebuildAdvice } from "../../base/recovery-advice.ts";
 import {
   type Corruption,
@@ -148,7 +150,7 @@ export class CorruptionGuard {
     if (cause instanceof MissedRestore && this.#parts.hasSource()) return errMissedRestore;
     const { path, page, reason } = corruptionFields(cause);
     const place = page === undefined ? path : `${path}: page ${page}`;
-    const text = `etcdserver: corrupt database file: ${place}: ${reason}`;
+    const text = `etcdserver: ${CORRUPT_DATABASE}: ${place}: ${reason}`;
     // Clients retry reads on another member after the code Unavailable.
     return this.#parts.hasSource()
       ? new EtcdError(GrpcCode.Unavailable, `${text}; ${REPAIRING}`)

@@ -42,7 +42,8 @@ beforeAll(async () => {
 
 test("a cluster that awaits a restore takes the archive's latest users", async () => {
   await using member = await startControlMember("--await-restore");
-  await succeed(member, `restore ${FROM} --yes`);
+  const { code, stderr } = await member.run(`cairn restore ${FROM} --yes`);
+  expect([code, stderr]).toEqual([0, expect.not.stringContaining("failed")]);
   expect((await member.run("cairn get a")).code).toBe(1);
   expect(await succeed(member, "--user=root:pw user list")).toBe("root\n");
   expect(await succeed(member, "--user=root:pw get a")).toBe("a\ngood\n");
