@@ -2,14 +2,16 @@
 //
 //   bun test/soak/cluster-faults.ts [--minutes 10] [--seed N] [--kind cairn|etcd | --binary PATH] [--round-seconds 45]
 //       [--fault NAME]... [--size 3] [--election-ms 500] [--clients 8] [--pause-ms 25] [--preload-megabytes 0]
-//       [--flag=FLAG]... [--verbose]
+//       [--flag=FLAG]... [--witness] [--verbose]
 //
 // Every round has its own cluster and the seed after that of the round before. --fault runs only these, in order.
+// --witness runs two members, with a directory in the rounds of even seeds and a bucket in the others.
 // cluster-faults.test.ts runs a short fixed one in every test run.
 
 import { parseArgs } from "node:util";
 import { faultRound, type RoundResult } from "../support/cluster/fault-round.ts";
 import { type FaultName, faultNames } from "../support/cluster/faults.ts";
+import { witnessBucket, witnessDirectory } from "../support/cluster/witness-store.ts";
 import { snapshotFlags } from "../support/faults/catalog.ts";
 import { type MemberKind, serverCommand } from "../support/reference-etcd.ts";
 
@@ -27,6 +29,7 @@ const { values } = parseArgs({
     clients: { type: "string", default: "8" },
     "pause-ms": { type: "string", default: "25" },
     "preload-megabytes": { type: "string", default: "0" },
+    witness: { type: "boolean", default: false },
     verbose: { type: "boolean", default: false },
   },
 });
@@ -45,7 +48,10 @@ const endMs = performance.now() + Number(values.minutes) * 60_000;
 
 for (let seed = Number(values.seed); performance.now() < endMs; seed++) {
   const startMs = performance.now();
+  const openWitness = seed % 2 === 0 ? witnessDirectory : witnessBucket;
+  await using witness = values.witness ? openWitness() : undefined;
   const result = await faultRound({
+    witness,
     command,
     kind: values.kind as MemberKind,
     seed,

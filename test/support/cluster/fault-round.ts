@@ -21,6 +21,7 @@ import {
 import { currentRevision, HistoryReader } from "./history-reader.ts";
 import { RecordedLoad } from "./recorded-load.ts";
 import { RecordedWatcher } from "./recorded-watch.ts";
+import type { WitnessStore } from "./witness-store.ts";
 
 export interface RoundOptions {
   readonly command: readonly string[];
@@ -30,6 +31,8 @@ export interface RoundOptions {
   readonly faults: readonly FaultName[] | { readonly seconds: number };
   readonly flags?: readonly string[];
   readonly size?: number;
+  /** The cluster then has two members, whatever its `size`. */
+  readonly witness?: WitnessStore | undefined;
   readonly electionMs?: number;
   readonly clients?: number;
   /** Mean pause of a client between two requests. */
@@ -60,15 +63,15 @@ const keys = 6;
 const pauseMsByDefault = 25;
 
 export async function faultRound(options: RoundOptions): Promise<RoundResult> {
-  const { electionMs = 500 } = options;
+  const { electionMs = 500, witness, flags = [] } = options;
   const random = new SeededRandom(options.seed);
   const cluster = await ClusterProcesses.start({
-    command: options.command,
-    size: options.size ?? 3,
+    command: [...(witness?.wrapper ?? []), ...options.command],
+    size: witness ? 2 : (options.size ?? 3),
     proxied: true,
     heartbeatMs: electionMs / 10,
     electionMs,
-    flags: options.flags,
+    flags: witness ? [...flags, witness.flag] : flags,
     smallDisks: fillsDisks(options.faults) || random.chance(0.2),
   });
   const round = new FaultRound(options, cluster, random);
@@ -167,6 +170,7 @@ class FaultRound {
     const context: FaultContext = {
       cluster: this.#cluster,
       random: this.#random,
+      witness: this.#options.witness,
       violate: (rule, message) => this.#violations.push({ rule, message }),
     };
     try {

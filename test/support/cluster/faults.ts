@@ -14,10 +14,12 @@ import {
 import type { MemberKind } from "../reference-etcd.ts";
 import type { ClusterMember } from "./cluster-member.ts";
 import type { ClusterProcesses } from "./cluster-processes.ts";
+import type { WitnessStore } from "./witness-store.ts";
 
 export interface FaultContext {
   readonly cluster: ClusterProcesses;
   readonly random: SeededRandom;
+  readonly witness?: WitnessStore | undefined;
   /** What must not have happened although the process goes on. */
   readonly violate: (rule: string, message: string) => void;
 }
@@ -131,7 +133,39 @@ async function wipe(context: FaultContext, state: "new" | "existing"): Promise<v
   await replace(context, victim);
 }
 
+const PAIR_FAULTS = ["killed", "stopped", "paused", "isolated", "reset", "deaf", "mute"] as const;
+const PAIR_STEPS = 8;
+
+/**
+ * Begins and ends faults of two members and their witness, without waiting for a recovery in between. Some steps are
+ * short, so that they interrupt a claim or a release.
+ */
+async function overlappingFaults(context: FaultContext): Promise<void> {
+  const { cluster, random, witness } = context;
+  const cures = new Map<ClusterMember | WitnessStore, () => unknown>();
+  const targets = [...cluster.members, witness!];
+  try {
+    for (let step = 0; step < PAIR_STEPS; step++) {
+      // Faults end more often than they begin, so that the cluster can serve for much of the time.
+      const among = cures.size > 0 && random.chance(0.4) ? [...cures.keys()] : targets;
+      const target = among[random.below(among.length)]!;
+      const cure = cures.get(target);
+      if (cures.delete(target)) await cure!();
+      else if ("fail" in target) cures.set(target, target.fail());
+      else {
+        const name = PAIR_FAULTS[random.below(PAIR_FAULTS.length)]!;
+        cures.set(target, (await hold(cluster, name, [target])).end);
+      }
+      await lapse(context, random.chance(0.3) ? 0.3 : 3);
+    }
+  } finally {
+    for (const cure of cures.values()) await cure();
+  }
+  await cluster.waitHealthy();
+}
+
 const SEQUENCES = {
+  "overlapping faults with a witness": overlappingFaults,
   "quorum lost": async (context) => {
     const { cluster, random } = context;
     const survivor = cluster.members[random.below(cluster.members.length)]!;
@@ -176,6 +210,9 @@ export function needsSmallDisks(name: FaultName): boolean {
 
 /** Returns whether this machine can inject a fault into this cluster. */
 export function isPossible(name: FaultName, cluster: ClusterProcesses, kind: MemberKind): boolean {
+  // The other steps expect a majority to outlast one failure.
+  const hasWitness = cluster.options.flags?.some((flag) => flag.startsWith("--witness")) === true;
+  if (hasWitness !== (name === "overlapping faults with a witness")) return false;
   const fault = faultOf(name);
   if (fault?.isCairnOnly && kind !== "cairn") return false;
   if (needsSmallDisks(name) && cluster.disks.size === 0) return false;
