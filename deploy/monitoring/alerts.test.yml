@@ -193,3 +193,35 @@ tests:
         exp_samples:
           - labels: '{}'
             value: 1
+  - name: a witness fails for a moment and then for long, and a voter of another cluster lacks the flag
+    interval: 1m
+    input_series:
+      - series: 'cairn_witness_ready{job="etcd", instance="a"}'
+        values: '1 0x2 1x5 0x10'
+      - series: 'cairn_witness_ready{job="etcd", instance="b"}'
+        values: '1x20'
+      - series: 'cairn_cluster_voters{job="etcd", instance="b"}'
+        values: '2x20'
+      - series: 'cairn_cluster_voters{job="etcd", instance="learner"}'
+        values: '2x20'
+      - series: 'etcd_server_is_learner{job="etcd", instance="learner"}'
+        values: '1x20'
+      - series: 'cairn_witness_ready{job="etcd-mixed", instance="c"}'
+        values: '1x20'
+      - series: 'cairn_cluster_voters{job="etcd-mixed", instance="d"}'
+        values: '2x20'
+      - series: 'cairn_cluster_voters{job="etcd-plain", instance="e"}'
+        values: '2x20'
+    promql_expr_test:
+      - expr: 'count by (instance) (ALERTS{alertname="CairnWitnessNotReady", alertstate="firing"})'
+        eval_time: 7m
+        exp_samples:
+          - labels: '{instance="d"}'
+            value: 1
+      - expr: 'count by (instance) (ALERTS{alertname="CairnWitnessNotReady", alertstate="firing"})'
+        eval_time: 18m
+        exp_samples:
+          - labels: '{instance="a"}'
+            value: 1
+          - labels: '{instance="d"}'
+            value: 1

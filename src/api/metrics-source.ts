@@ -32,6 +32,8 @@ export interface MemberSample {
   /** Whether it trails the quorum or fails writes. The alerts and `doctor` both use this verdict. */
   readonly isImpaired: boolean;
   readonly voterCount: number;
+  /** Whether either voter can continue alone; undefined unless this member is one of two voters with a witness. */
+  readonly isWitnessReady: boolean | undefined;
   /** Average delay of the latest Raft ticks; undefined for a lone member. */
   readonly tickDelayMs: number | undefined;
   /** Number of received snapshots that are being installed. */

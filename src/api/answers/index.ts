@@ -25,4 +25,6 @@ export {
   memberStatus,
   type PeerProblem,
   peerProblem,
+  type WitnessState,
+  witnessState,
 } from "./member-status.ts";

@@ -77,6 +77,23 @@ export const peerProblem = z.strictObject({
 
 export type PeerProblem = z.output<typeof peerProblem>;
 
+export const witnessState = z.strictObject({
+  state: z
+    .enum(["shared", "held", "waiting", "failed", "inactive"])
+    .check(
+      z.describe(
+        "`shared`: either voter can continue alone. `held`: only the holder can. `waiting`: neither can yet. " +
+          "`failed`: this member cannot use the store. `inactive`: it is not one of exactly two voters.",
+      ),
+    ),
+  holder: z
+    .optional(z.string())
+    .check(z.describe("ID of the only member that is known to have every acknowledged write.")),
+  message: z.optional(z.string()).check(z.describe("The state or its cause. Requires root.")),
+});
+
+export type WitnessState = z.output<typeof witnessState>;
+
 export const memberStatus = z.strictObject({
   clusterId: z.string(),
   memberId: z.string(),
@@ -106,6 +123,7 @@ export const memberStatus = z.strictObject({
     .optional(z.boolean())
     .check(z.describe("Whether no keys are served because of --await-restore. Requires a login.")),
   management: z.optional(management).check(z.describe("Present with --self-managed.")),
+  witness: z.optional(witnessState).check(z.describe("Present with --witness.")),
   user: z.nullable(z.string()).check(z.describe("Authenticated user who sent the request.")),
   isRoot: z
     .boolean()

@@ -75,6 +75,12 @@ const MEMBER_ROWS: readonly Row<MemberSample>[] = [
   ],
   ["cairn_cluster_voters", "gauge", "Number of voting members.", (s) => s.voterCount],
   [
+    "cairn_witness_ready",
+    "gauge",
+    "Whether this member's witness works, and lets either voter continue alone. Present on each of two voters with --witness.",
+    (s) => (s.isWitnessReady === undefined ? undefined : Number(s.isWitnessReady)),
+  ],
+  [
     "cairn_member_impaired",
     "gauge",
     "Whether this member catches up with the quorum, or its clients' writes have timed out for a request timeout.",

@@ -1006,6 +1006,45 @@ test.each([
   expect(found.map(({ check }) => check).sort()).toEqual(checks);
 });
 
+const SHARED = { witness: { state: "shared" } };
+const HELD_BY_2 = { witness: { state: "held", holder: "2" } };
+const FAILED = { witness: { state: "failed", message: "access denied" } };
+const WAITING = { witness: { state: "waiting", message: "no mark" } };
+
+test.each([
+  ["both can continue", SHARED, SHARED, /^$/],
+  ["neither has the flag", { witness: null }, { witness: null }, /^size risk [^\n]*$/],
+  ["the follower knows an earlier record", HELD_BY_2, SHARED, /^$/],
+  ["one lacks the flag", { witness: null }, WAITING, /^witness risk m1 runs without[^\n]*$/],
+  ["the store fails for the follower", FAILED, SHARED, /^witness risk m1 cannot.*access denied/],
+  ["the locations differ", WAITING, WAITING, /^witness risk .*no mark[^\n]*$/],
+  ["the follower catches up", HELD_BY_2, HELD_BY_2, /^witness risk Only m2 [^\n]*$/],
+  ["the holder is alone", null, HELD_BY_2, /^members fault m1 .*\nwitness risk Only m2 [^\n]*$/],
+  [
+    "the holder is down",
+    { ...HELD_BY_2, leader: 0n },
+    null,
+    /^quorum fault .*waiting for m2.* loses every write that m2/,
+  ],
+  [
+    "a voter and the store are down",
+    { ...FAILED, leader: 0n },
+    null,
+    /^quorum fault .*the witness have both failed/,
+  ],
+])("two voters with a witness: %s", (_, first, second, expected) => {
+  const members = [first, second].map((own, at) =>
+    member(at + 1, own === null ? down : { report: { ...REPORT, ...own } }),
+  );
+  const found = findingsOf(CLUSTER_CHECKS, cluster({ members, hasQuorum: second !== null }));
+  const lines = found.map((each) => `${each.check} ${each.severity} ${each.what} ${each.remedy}`);
+  expect(lines.join("\n")).toMatch(expected);
+});
+
+test("a third voter ends the checks of the witness", () => {
+  expect(findingsOf(CLUSTER_CHECKS, cluster(report(FAILED)))).toEqual([]);
+});
+
 test("scarce space is reported once, for the fullest member", () => {
   const members = [850, 950, 900].map((inUseBytes, i) =>
     member(i + 1, { report: { ...REPORT, inUseBytes } }),

@@ -17,6 +17,7 @@ import { access, certificates } from "./security-checks.ts";
 import { selfManagement } from "./self-managed-checks.ts";
 import { settings } from "./settings-checks.ts";
 import { alarms, history, memory, quotas, space } from "./space-checks.ts";
+import { witness } from "./witness-checks.ts";
 
 /** The first finding is the headline, so the checks for wrong reads and rejected writes come first. */
 export const CLUSTER_CHECKS: readonly ClusterCheck[] = [
@@ -38,6 +39,7 @@ export const CLUSTER_CHECKS: readonly ClusterCheck[] = [
   space,
   quotas,
   history,
+  witness,
   size,
   learners,
   archive,

@@ -14,8 +14,12 @@ export function voters({ members }: ClusterFacts): MemberFacts[] {
   return members.filter(({ isLearner }) => !isLearner);
 }
 
+/** A leader that holds the witness is a quorum by itself. */
 export function quorumSize(facts: ClusterFacts): number {
-  return Math.floor(voters(facts).length / 2) + 1;
+  const isAlone = reporting(facts).some(
+    ({ id, report }) => report.leader === id && report.witness?.holder === hexId(id),
+  );
+  return isAlone ? 1 : Math.floor(voters(facts).length / 2) + 1;
 }
 
 /** Returns whether a member responds, or the cluster reports that it does. */

@@ -1,6 +1,6 @@
 /** Recognizes that the facts come from a minority that is cut off, which is likelier than a failure of all others. */
 import type { ClusterFacts, MemberFacts } from "./cluster-facts.ts";
-import { dialProblemOf, isSilence, quorumSize, voters } from "./connectivity.ts";
+import { dialProblemOf, isSilence, voters } from "./connectivity.ts";
 import type { Finding } from "./finding.ts";
 import { nameOf, namesOf, reporting } from "./member-check.ts";
 import { hasPeerFinding } from "./peer-checks.ts";
@@ -12,7 +12,7 @@ export function unheardMembers(facts: ClusterFacts): MemberFacts[] {
     if (member.report !== null || hasPeerFinding(member, facts)) return false;
     return member.problem === null || isSilence(dialProblemOf(member, facts));
   });
-  return unheard.length >= quorumSize(facts) && reporting(facts).length > 0 ? unheard : [];
+  return 2 * unheard.length > voters(facts).length && reporting(facts).length > 0 ? unheard : [];
 }
 
 export function isolationFindings(facts: ClusterFacts): Finding[] {

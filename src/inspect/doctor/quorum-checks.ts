@@ -9,6 +9,7 @@ import { type ClusterCheck, namesOf, reporting } from "./member-check.ts";
 import { hasPeerFinding } from "./peer-checks.ts";
 import { CHECK_PEER_URLS, hasKnownCause } from "./replication-checks.ts";
 import { RECOVER_QUORUM, recoveryAdvice, survivorOf } from "./self-managed-checks.ts";
+import { witnessWaitOf } from "./witness-checks.ts";
 
 const STILL_WRITABLE = " Until then, the cluster accepts writes.";
 
@@ -83,7 +84,7 @@ function quorumFindings(facts: ClusterFacts): Finding[] {
     );
     if (alive + fixable.length >= needed)
       return symptom(`Fix the connections to ${namesOf(fixable)}.`);
-    return [lostQuorumFinding(alive, all, survivorOf(facts))];
+    return [witnessWaitOf(facts) ?? lostQuorumFinding(alive, all, survivorOf(facts))];
   }
   if (facts.hasQuorum === false && !knowsLeader) {
     const leaderless = reporting(facts).filter(({ isLearner }) => !isLearner).length;

@@ -7,6 +7,7 @@ import { hexId, type Member } from "../../state/cluster/index.ts";
 import type { EdgeParts } from "../network/edge-parts.ts";
 import { peerProblemsOf } from "../network/peer-problems.ts";
 import { managementOf } from "./management-of.ts";
+import { witnessOf } from "./witness-of.ts";
 
 /** Returns whether this member knows a leader to which it cannot send requests. */
 export function isCutOff({ member, transport }: Pick<EdgeParts, "member" | "transport">): boolean {
@@ -31,6 +32,7 @@ export function readMemberStatus(
   const lacksRules =
     isOutdated || (!isReady && !state.membership.member(memberId)?.clientUrls.length);
   const isAnonymous = lacksRules || (access.isOn() && user === null);
+  const isRoot = !lacksRules && (!access.isOn() || access.refuse(context, "root") === null);
   const listed = isAnonymous ? [] : members;
   const alarms = state.alarms.list().map(({ type }) => ALARM_NAMES.get(type) ?? String(type));
   return {
@@ -50,8 +52,9 @@ export function readMemberStatus(
     isDiskStalled: api.health.stalledDiskMs() > 0,
     awaitsRestore: isAnonymous ? undefined : awaitsRestore,
     management: managementOf({ member, config }) ?? undefined,
+    witness: witnessOf(member, isRoot) ?? undefined,
     user,
-    isRoot: !lacksRules && (!access.isOn() || access.refuse(context, "root") === null),
+    isRoot,
     peerProblems: isAnonymous ? [] : peerProblemsOf({ member, config, transport }),
     endpoint: listed.find(({ id }) => id === memberId)?.clientUrls[0],
     otherMembers: listed

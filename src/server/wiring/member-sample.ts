@@ -13,6 +13,7 @@ export function sampleOf(options: MemberOptions, parts: BuiltParts): MemberSampl
   const watch = parts.services.watch.statistics();
   const { isStalled, isLagging } = parts.serving.condition();
   const failsWrites = parts.progress.meter.report().stalledMs >= requestTimeoutMs(options);
+  const witness = parts.witness?.view().state ?? "inactive";
   return {
     memberId: storage.memberId,
     serverVersion: ETCD_VERSION,
@@ -33,6 +34,7 @@ export function sampleOf(options: MemberOptions, parts: BuiltParts): MemberSampl
     failsWrites,
     isImpaired: isLagging || failsWrites,
     voterCount: parts.node.raft.configuration.voters.length,
+    isWitnessReady: witness === "inactive" ? undefined : witness === "shared",
     tickDelayMs: parts.loop.tickDelayMs(),
     snapshotAppliesInProgress: parts.loop.installing,
     snapshotTransfers: parts.snapshotSender.sample(),

@@ -5,7 +5,7 @@ import { ownReport } from "../../../inspect/doctor/index.ts";
 import { type MemberPage, memberPage } from "../member-page.ts";
 import type { Session } from "../session.ts";
 
-const { management, peerProblems } = ownReport.shape;
+const { management, peerProblems, witness } = ownReport.shape;
 const values = z.optional(z.record(z.string(), z.unknown()));
 const number = z.number();
 
@@ -16,6 +16,7 @@ const PAGES = {
     connectedVoters: number,
     management,
     peerProblems,
+    witness,
   }),
   "/cluster": z.object({
     members: z.array(

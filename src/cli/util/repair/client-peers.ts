@@ -1,5 +1,6 @@
 /** Talks to the other members through their client endpoints. */
 import { ALARM_NAMES, AlarmType, EtcdError, errUnhealthy } from "../../../api/index.ts";
+import { hexId } from "../../../base/hex-id.ts";
 import { pause } from "../../../io/index.ts";
 import type { Member } from "../../../state/cluster/index.ts";
 import {
@@ -8,6 +9,7 @@ import {
   type RepairPeers,
   RepairProblem,
 } from "../../../storage/offline/index.ts";
+import { jsonPage } from "../../ctl/doctor/json-pages.ts";
 import { errorText, type Session } from "../../ctl/session.ts";
 import { writeSnapshot } from "../../ctl/write-snapshot.ts";
 
@@ -110,6 +112,8 @@ export class ClientPeers implements RepairPeers {
       await one.logIn();
       const status = await one.maintenance.status({}, bounded);
       if (status.header === undefined) return null;
+      const leads = status.leader === status.header.member_id;
+      const page = leads ? await jsonPage(this.#session, endpoint, "/status") : undefined;
       return {
         endpoint,
         memberId: status.header.member_id,
@@ -117,6 +121,7 @@ export class ClientPeers implements RepairPeers {
         appliedIndex: status.raftAppliedIndex,
         isLearner: status.isLearner,
         hasLeader: status.leader !== 0n,
+        isHolder: page?.witness?.holder === hexId(status.header.member_id),
         corrupt: status.errors.flatMap(corruptMember),
       };
     } catch (error) {

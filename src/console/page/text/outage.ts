@@ -27,6 +27,15 @@ export function outageOf(status: MemberStatus): Outage | null {
       cause: "It waits for a quorum of the other members. Start those that are down.",
     };
   }
+  const holder = status.witness?.holder ?? status.memberId;
+  if (!status.hasLeader && connectedVoters < quorum && holder !== status.memberId) {
+    return {
+      consequence: `Writes are rejected: ${name} is waiting for member ${holder}.`,
+      cause:
+        "That member has continued alone and holds the witness. It may be down, or it may still be " +
+        "working behind a network partition. Start it if it is down.",
+    };
+  }
   if (!status.hasLeader && connectedVoters < quorum) {
     return {
       consequence: `Writes are rejected: as seen from ${name}, the cluster has lost quorum.`,

@@ -13,6 +13,8 @@ export interface PeerStatus {
   readonly appliedIndex: number;
   readonly isLearner: boolean;
   readonly hasLeader: boolean;
+  /** Whether it leads and holds the witness, which makes it a quorum by itself. */
+  readonly isHolder: boolean;
   /** Ids of members with a CORRUPT alarm; 0n stands for all members. */
   readonly corrupt: readonly bigint[];
 }

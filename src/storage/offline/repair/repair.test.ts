@@ -426,6 +426,17 @@ test("replaceMember takes the old member out, a new one in, and makes its files"
   expect(disk.exists(`${PATHS.dataDirectory}/repair-under-way.json`)).toBe(false);
 });
 
+test("replaceMember accepts the holder of a witness as a quorum, and adds a learner", async () => {
+  const fixture = damagedLog();
+  const { peers } = fixture;
+  peers.memberList.pop();
+  peers.statusList.splice(1);
+  expect(await problemOf(replaceMember(fixture.parts, look(fixture), ""))).toContain("quorum of 2");
+  peers.statusList[0].isHolder = true;
+  await replaceMember(fixture.parts, look(fixture), "");
+  expect(peers.memberList.at(-1)).toMatchObject({ id: 0xb1n, isLearner: true });
+});
+
 test("replaceMember refuses without a majority, without a name, and where the member runs", async () => {
   const cases: [string, string, (fixture: RepairFixture) => void][] = [
     ["a quorum of 2", "", ({ peers }) => peers.statusList.splice(1)],

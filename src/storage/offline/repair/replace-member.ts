@@ -39,8 +39,11 @@ export async function replaceMember(
   const statuses = await survey(peers, owner);
   const self = identify(await peers.members(), owner?.memberId ?? null, name);
   refuseRunning(statuses, self);
-  requireQuorum(await peers.members(), statuses, self);
-  const { id: oldMember, peerUrls, isLearner } = self;
+  const hasHolder = statuses.some(({ isHolder }) => isHolder);
+  if (!hasHolder) requireQuorum(await peers.members(), statuses, self);
+  const { id: oldMember, peerUrls } = self;
+  // A new voter would leave the holder without a quorum until that voter has started.
+  const isLearner = self.isLearner || hasHolder;
   const { clusterId } = statuses[0]!;
   const plan = { clusterId, oldMember, newMember: 0n, name: self.name, peerUrls, isLearner };
   writePlan(disk, paths.dataDirectory, plan);
@@ -84,6 +87,11 @@ async function goOn(parts: RepairParts, plan: RepairPlan): Promise<void> {
     `member ${hexId(added.newMember)} replaces ${hexId(added.oldMember)}; start it ` +
       "with its usual command, and the leader will send it the data",
   );
+  if (added.isLearner) {
+    say(
+      `it is a learner; to make it a voter, run: cairn ctl member promote ${hexId(added.newMember)}`,
+    );
+  }
 }
 
 /** Removes the member from the cluster and adds it again under a new id. */

@@ -132,6 +132,7 @@ export function statusOf(memberId: bigint, appliedIndex: number): PeerStatus {
     clusterId: CLUSTER,
     isLearner: false,
     hasLeader: true,
+    isHolder: false,
     corrupt: [],
   };
 }
