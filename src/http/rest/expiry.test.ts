@@ -68,6 +68,20 @@ test("a TTL is set, kept and replaced", async () => {
   expect(await text("PUT /kv/missing?keep-ttl", {}, "v")).toMatch(/^4.*key not found/);
 });
 
+test.each([
+  ["/kv/n?decode", {}, "200"],
+  ["/kv/n", { Accept: "application/json" }, "200"],
+  ["/kv/n", {}, "304"],
+  ["/kv/lasting?decode", {}, "304"],
+])("after a refresh, a conditional read of %s with %j gets %s", async (path, headers, status) => {
+  const { textNow: text } = start();
+  const body = '{"then":[{"put":"n","value":"v","ttl":"1h"},{"put":"lasting","value":"v"}]}';
+  const { revision } = JSON.parse((await text("POST /txn", {}, body)).slice(4));
+  await text("POST /refresh/n?ttl=5m");
+  const condition = { "If-None-Match": `"${revision}"` };
+  expect(await text(`GET ${path}`, Object.assign(condition, headers))).toStartWith(status);
+});
+
 test.each(["60", '"soon"'])(
   "the error for the ttl %s in a transaction names the field",
   async (ttl) => {
