@@ -62,7 +62,7 @@ corrupt-check-time: 3600000000000
 \`\`\`
 
 Run \`cairn config check etcd.yaml\` as the member's user to see whether and how it would start, and to find keys that would be ignored.
-It also reads an environment file such as \`/etc/etcd/etcd.conf\`, but not the unit or its drop-ins. It reports all settings that it refuses at once.
+It also reads an environment file such as \`/etc/etcd/etcd.conf\`, including the archive's credentials, but not the unit or its drop-ins. It reports all settings that it refuses at once.
 However, values that cannot be parsed hide the other errors, and files such as certificates are checked only once the settings are valid.
 In automation, add \`--start-only\`, so that the check fails only if the member would not start.
 

@@ -35,3 +35,17 @@ test("--start-only also applies to flags, and is no flag of the member", async (
   expect(await check("--start-only")).toStartWith("0 ");
   expect(await check("--start-only", "--client-cert-auth")).toStartWith("1 Error");
 });
+
+test("the archive is checked with the variables in the file", async () => {
+  const path = join(directory, "etcd.conf");
+  const archive = "ETCD_ARCHIVE=azblob://backups/prod\n";
+  try {
+    writeFileSync(path, `${archive}export AZURE_STORAGE_ACCOUNT=backups\n`);
+    expect(await check(path)).toMatch(/^1 Error: systemd ignores AZURE_STORAGE_ACCOUNT/);
+    expect(await check("--start-only", path)).toStartWith("1 ");
+    writeFileSync(path, `${archive}AZURE_STORAGE_ACCOUNT=backups\n`);
+    expect(await check(path)).toBe("0 ");
+  } finally {
+    delete process.env.AZURE_STORAGE_ACCOUNT;
+  }
+});

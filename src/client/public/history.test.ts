@@ -33,6 +33,9 @@ memberTest("changes have their times, and a date excludes its own second", async
   ]);
   const at = await kv.revisionAt(new Date(Number(times[1]) + 999));
   expect((await kv.get("a", { at })).value).toBe("1");
+  const instant = times[1].toTemporalInstant().add({ milliseconds: 999 });
+  expect(await kv.revisionAt(instant)).toBe(at);
+  expect(await kv.revisionAt(instant.toZonedDateTimeISO("Asia/Tokyo"))).toBe(at);
   expect((await kv.watch("a", { after: at }).next()).value.type).toBe("delete");
   expect(await valuesOf(kv.history("a", { at }))).toEqual(["1"]);
   expect(await valuesOf(kv.history("missing"))).toEqual([]);
