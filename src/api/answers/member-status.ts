@@ -79,10 +79,10 @@ export type PeerProblem = z.output<typeof peerProblem>;
 
 export const witnessState = z.strictObject({
   state: z
-    .enum(["shared", "held", "waiting", "failed", "inactive"])
+    .enum(["ready", "held", "waiting", "failed", "inactive"])
     .check(
       z.describe(
-        "`shared`: either voter can continue alone. `held`: only the holder can. `waiting`: neither can yet. " +
+        "`ready`: either voter can continue alone. `held`: only the holder can. `waiting`: neither can yet. " +
           "`failed`: this member cannot use the store. `inactive`: it is not one of exactly two voters.",
       ),
     ),

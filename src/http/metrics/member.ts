@@ -77,7 +77,7 @@ const MEMBER_ROWS: readonly Row<MemberSample>[] = [
   [
     "cairn_witness_ready",
     "gauge",
-    "Whether this member's witness works, and lets either voter continue alone. Present on each of two voters with --witness.",
+    "Whether the witness works, and lets either voter continue alone. Present on each of two voters with --witness.",
     (s) => (s.isWitnessReady === undefined ? undefined : Number(s.isWitnessReady)),
   ],
   [

@@ -1006,17 +1006,17 @@ test.each([
   expect(found.map(({ check }) => check).sort()).toEqual(checks);
 });
 
-const SHARED = { witness: { state: "shared" } };
+const READY = { witness: { state: "ready" } };
 const HELD_BY_2 = { witness: { state: "held", holder: "2" } };
 const FAILED = { witness: { state: "failed", message: "access denied" } };
 const WAITING = { witness: { state: "waiting", message: "no mark" } };
 
 test.each([
-  ["both can continue", SHARED, SHARED, /^$/],
+  ["both can continue", READY, READY, /^$/],
   ["neither has the flag", { witness: null }, { witness: null }, /^size risk [^\n]*$/],
-  ["the follower knows an earlier record", HELD_BY_2, SHARED, /^$/],
+  ["the follower knows an earlier record", HELD_BY_2, READY, /^$/],
   ["one lacks the flag", { witness: null }, WAITING, /^witness risk m1 runs without[^\n]*$/],
-  ["the store fails for the follower", FAILED, SHARED, /^witness risk m1 cannot.*access denied/],
+  ["the store fails for the follower", FAILED, READY, /^witness risk m1 cannot.*access denied/],
   ["the locations differ", WAITING, WAITING, /^witness risk .*no mark[^\n]*$/],
   ["the follower catches up", HELD_BY_2, HELD_BY_2, /^witness risk Only m2 [^\n]*$/],
   ["the holder is alone", null, HELD_BY_2, /^members fault m1 .*\nwitness risk Only m2 [^\n]*$/],
