@@ -70,7 +70,8 @@ for (let seed = Number(values.seed); performance.now() < endMs; seed++) {
   const count = [...result.faults.values()].reduce((sum, each) => sum + each, 0);
   say(
     `seed ${seed}: ${seconds} s, ${operations} operations (${unknown} unknown), ` +
-      `revision ${lastRevision}, ${count} faults, ${violations.length} violations`,
+      `revision ${lastRevision}, ${count} faults, ${violations.length} violations` +
+      (witness ? `, ${witness.recordCount()} records of the witness` : ""),
   );
   for (const { rule, message } of violations.slice(0, 5)) say(`  ${rule}: ${message}`);
   if (result.kept !== null) say(`  the members' files are kept: ${result.kept}`);

@@ -156,7 +156,7 @@ async function overlappingFaults(context: FaultContext): Promise<void> {
         const name = PAIR_FAULTS[random.below(PAIR_FAULTS.length)]!;
         cures.set(target, (await hold(cluster, name, [target])).end);
       }
-      await lapse(context, random.chance(0.3) ? 0.3 : 3);
+      await lapse(context, random.chance(0.3) ? 0.3 : 5);
     }
   } finally {
     for (const cure of cures.values()) await cure();

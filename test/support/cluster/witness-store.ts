@@ -1,6 +1,6 @@
 // A store for `--witness` that a test can take away: a directory, or a bucket in this process.
 
-import { mkdirSync, mkdtempSync, renameSync, rmSync, symlinkSync } from "node:fs";
+import { mkdirSync, mkdtempSync, readdirSync, renameSync, rmSync, symlinkSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { S3StandIn } from "../../e2e/archive/s3-stand-in.ts";
@@ -9,6 +9,8 @@ export interface WitnessStore extends AsyncDisposable {
   readonly flag: string;
   /** Words that go before a member's command. */
   readonly wrapper: readonly string[];
+  /** Returns the number of claims and releases so far. */
+  recordCount(): number;
   /** Begins an outage, and returns the function that ends it. */
   fail(): () => void;
 }
@@ -26,6 +28,10 @@ export function witnessDirectory(): WitnessStore {
   return {
     flag: `--witness=file://${root}/share/cluster`,
     wrapper: [],
+    recordCount: () =>
+      readdirSync(join(root, "disk"), { recursive: true }).filter((name) =>
+        name.includes("/records/"),
+      ).length,
     fail() {
       mount("/dev/null");
       return () => mount("disk");
@@ -40,6 +46,7 @@ export function witnessBucket(): WitnessStore {
   return {
     flag: "--witness=s3://bucket/cluster",
     wrapper: ["env", ...Object.entries(bucket.environment).map((pair) => pair.join("="))],
+    recordCount: () => bucket.names("/records/").length,
     fail() {
       const { promise, resolve } = Promise.withResolvers<void>();
       bucket.onRequest = async (_, request) => {
