@@ -100,7 +100,7 @@ needs("etcd").describe("etcdutl", () => {
     await compare("version");
     await compare("version", "-w", "json", "extra");
     expect((await ours("snapshot", "status", "--bogus")).code).toBe(1);
-    expect((await ours("snapshot", "bogus")).code).toBe(0);
+    expect((await ours("snapshot", "bogus")).code).toBe(1);
   });
 
   test("files that are no database are refused in one line", async () => {

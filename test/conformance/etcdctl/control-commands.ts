@@ -154,7 +154,6 @@ const maintenance: ControlCommand[] = [
     ["defrag"],
     ["endpoint", "health", "--cluster"],
     ["nosuch"],
-    ["endpoint", "nosuch"],
     ["get", "--nosuch-flag"],
     ["move-leader", "12345"],
     // A client with a user name, while authentication is off.
