@@ -15,7 +15,7 @@ import {
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { SimClock } from "../../io/testing/sim-clock.ts";
-import { OwnerRecord } from "./owner-record.ts";
+import { isUnreleased, OwnerRecord } from "./owner-record.ts";
 
 const work = mkdtempSync(join(tmpdir(), "cairn-owner-"));
 afterAll(() => rmSync(work, { recursive: true }));
@@ -27,7 +27,7 @@ function directory() {
   const dataDirectory = mkdtempSync(join(work, "data-"));
   mkdirSync(join(dataDirectory, "member"));
   const path = join(dataDirectory, "member", "owner");
-  const process = (mount, meanwhile = (_ms) => {}) => {
+  const process = (mount, meanwhile = (_ms) => {}, createsRecord = true) => {
     const clock = new SimClock();
     const startMs = clock.monotonicMs();
     /** Calls in the background complete without real threads. A write first waits for `beforeWrite`. */
@@ -58,7 +58,7 @@ function directory() {
     const record = new OwnerRecord({
       dataDirectory,
       clock,
-      createsRecord: true,
+      createsRecord,
       open,
       onLost: (message) => {
         disk.loss = message;
@@ -104,6 +104,18 @@ test("only the record of a crash on another mount delays a start", () => {
   expect(moved.start()).toBeWithin(2000, 3000);
   moved.record.release();
   expect(process("c").start()).toBe(0);
+});
+
+test("a crash stays visible after a tool has written, until a member has stopped", () => {
+  const { path, process } = directory();
+  const isUnreleasedAfter = ({ start, record }) => {
+    start();
+    record.release();
+    return isUnreleased(path);
+  };
+  const tool = () => process("a", undefined, false);
+  process("a").start();
+  expect([tool(), process("a"), tool()].map(isUnreleasedAfter)).toEqual([true, false, false]);
 });
 
 test("a start waits for an owner that stops meanwhile", () => {
