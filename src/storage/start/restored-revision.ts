@@ -8,10 +8,34 @@ import type { Disk } from "../../io/index.ts";
 
 /** The file is empty, and its name ends with the revision. */
 const PREFIX = "restored.";
+const PLANNED_RAISE = /^raise\.(\d+)-(\d+)$/;
+
+/** The revision at which several members were restored, and the one to which their first leader raises it. */
+export interface PlannedRaise {
+  readonly from: number;
+  readonly to: number;
+}
 
 export function recordRestoredRevision(disk: Disk, walDirectory: string, revision: number): void {
   disk.open(`${walDirectory}/${PREFIX}${revision}`, { create: true }).close();
   disk.syncDirectory(walDirectory);
+}
+
+export function recordPlannedRaise(
+  disk: Disk,
+  walDirectory: string,
+  { from, to }: PlannedRaise,
+): void {
+  disk.open(`${walDirectory}/raise.${from}-${to}`, { create: true }).close();
+  disk.syncDirectory(walDirectory);
+}
+
+export function readPlannedRaise(disk: Disk, walDirectory: string): PlannedRaise | null {
+  for (const name of disk.list(walDirectory)) {
+    const match = PLANNED_RAISE.exec(name);
+    if (match !== null) return { from: Number(match[1]), to: Number(match[2]) };
+  }
+  return null;
 }
 
 /** Returns whether an offline restore has created this log. */

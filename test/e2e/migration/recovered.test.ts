@@ -70,6 +70,12 @@ long.needs(`commit ${PREVIOUS_RELEASE}`).test.concurrent.each([
     (cluster) => restore(cluster, [previous, current, current]),
     1e9,
   ],
+  [
+    "this release has restored",
+    3,
+    (cluster) => restore(cluster, [current, current, current]),
+    1e12,
+  ],
   ["this release has restored alone", 1, (cluster) => restore(cluster, [current]), 1e12],
   ["the previous release has forced", 3, (cluster) => force(cluster, previous), 2],
   ["this release has forced", 3, (cluster) => force(cluster, current), 10e9],

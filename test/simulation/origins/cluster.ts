@@ -45,6 +45,8 @@ export class Cluster {
   machines: Machine[];
   /** The keys that every member must have, with their values. */
   expected: Record<string, string> = {};
+  /** Called for each restored member before it starts. */
+  onRestored: (machine: Machine, position: number) => void = () => {};
   #writeCount = 0;
 
   constructor(stage: Stage, { size = 3, isSelfManaged = false, hasArchive = false }: Setup) {
@@ -241,6 +243,7 @@ export class Cluster {
       machine.flags = { "self-managed": false };
       machine.disk = restoredDisk({ disk }, deployment, machine.name, revisionBump);
     }
+    this.machines.forEach(this.onRestored);
     await this.start();
   }
 }

@@ -21,6 +21,7 @@ import {
 import {
   type CommandLog,
   handleSignals,
+  type RestoreParts,
   restoreMember,
   type UnfinishedOutput,
 } from "../../../storage/offline/index.ts";
@@ -39,6 +40,9 @@ export interface NewMember {
   readonly dataDirectory: string;
   readonly paths: MemberPaths;
 }
+
+/** The properties of a member that depend on its database. */
+export type RestorePlan = Pick<RestoreParts, "cluster" | "revisionBump" | "leaderRevision">;
 
 /** Throws ExitError. */
 export async function newMemberOf(context: UtilityContext, flags: FlagSet): Promise<NewMember> {
@@ -63,15 +67,11 @@ export function restoreLogOf(context: UtilityContext): CommandLog {
   return toolLog(context, "util/restore");
 }
 
-/**
- * Creates the member's files, or none of them. `writeDatabase` fills the given file and returns the amount
- * by which its revision is raised. `clusterOf` is called after that. Throws ExitError.
- */
+/** Creates the member's files, or none of them. `writeDatabase` fills the given file. Throws ExitError. */
 export function createMember(
   context: UtilityContext,
   member: NewMember,
-  writeDatabase: (path: string) => Promise<number>,
-  clusterOf: () => InitialCluster = () => member.cluster,
+  writeDatabase: (path: string) => Promise<RestorePlan>,
 ): Promise<void> {
   const { disk, clock } = context;
   const { dataDirectory, paths } = member;
@@ -80,7 +80,7 @@ export function createMember(
     output.makeDirectory(dataDirectory);
     output.claim(path);
     output.add(indexPathOf(path));
-    const revisionBump = await writeDatabase(path);
+    const plan = await writeDatabase(path);
     await handleSignals(clock);
     if (disk.exists(indexPathOf(path))) disk.remove(indexPathOf(path));
     // Another restore may have finished between the first check and the lock.
@@ -91,7 +91,7 @@ export function createMember(
     output.makeDirectory(parentDirectory(paths.walDirectory));
     const placeDatabase = (): void => moveTree(disk, path, paths.databasePath);
     const log = restoreLogOf(context);
-    restoreMember({ ...member, cluster: clusterOf(), disk, log, revisionBump, placeDatabase });
+    restoreMember({ ...member, ...plan, disk, log, placeDatabase });
   });
 }
 
