@@ -55,7 +55,12 @@ function add(result: RunResult): void {
   totals.snapshots += result.snapshots;
   totals.compactions += result.compactions;
   const crossed = result.crossed.map((name) => [`crossed: ${name}`, 1] as const);
-  for (const [kind, count] of [...result.faults, ...result.ends, ...crossed]) {
+  for (const [kind, count] of [
+    ...result.faults,
+    ...result.ends,
+    ...crossed,
+    ["claims", result.claims],
+  ]) {
     totals.faults.set(kind, (totals.faults.get(kind) ?? 0) + count);
   }
 }

@@ -1,7 +1,7 @@
 // Puts each incident of incidents.ts into a copy of the tree and runs the simulator there until it finds it.
 // If a mutant names a test, that test is run instead and must fail.
-//   bun test/simulation/mutants.ts [--guards | --archive | --managed | --lifecycle | --disk | --sharing | --plan | --age]
-//     [--only 3] [--seeds 2000] [--seed 1]
+//   bun test/simulation/mutants.ts [--guards | --archive | --managed | --lifecycle | --disk | --sharing | --plan | --age
+//     | --witness] [--only 3] [--seeds 2000] [--seed 1]
 // Prints a table; ends with 1 when one was not found. An edit that no longer fits the code ends the run.
 
 import { parseArgs } from "node:util";
@@ -15,6 +15,7 @@ import { type Incident, incidents, type NamedTest } from "./incidents.ts";
 import { lifecycleMutants } from "./lifecycle/mutants.ts";
 import { managedMutants } from "./managed/mutants.ts";
 import { sharingMutants } from "./sharing/mutants.ts";
+import { witnessMutants } from "./witness/mutants.ts";
 
 const RUN_SECONDS_MAX = 900;
 const FOUND = /^seed (\d+): ([\w-]+): (.*)$/m;
@@ -36,6 +37,8 @@ const { values } = parseArgs({
     disk: { type: "boolean", default: false },
     /** The invariants of a shared store. */
     sharing: { type: "boolean", default: false },
+    /** The rules of the witness, which the simulation of two voters must check. */
+    witness: { type: "boolean", default: false },
     /** The guards of the pure decisions, which the enumeration must check. */
     plan: { type: "boolean", default: false },
     /** Counters that are cut to 32 bits, which the runs with old clusters must find. */
@@ -52,6 +55,7 @@ const BY_FOLDER = {
   lifecycle: lifecycleMutants,
   disk: diskMutants,
   sharing: sharingMutants,
+  witness: witnessMutants,
 };
 const FOLDER = Object.keys(BY_FOLDER).find((name) => values[name]);
 const MAIN = `test/simulation/${FOLDER ?? "."}/main.ts`;

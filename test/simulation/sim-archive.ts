@@ -152,7 +152,7 @@ function keysOf(world: SimWorld): ObjectKeys {
  * One life of a process, for code that waits in promises. After its end nothing of it goes on, and an error that no
  * program survives ends it, wherever it is thrown.
  */
-class Life {
+export class Life {
   readonly clock: Clock;
   readonly #process: SimProcess;
   readonly #number: number;

@@ -17,6 +17,7 @@ import type { SimArchive } from "./sim-archive.ts";
 import { type Beginning, SimMember } from "./sim-member.ts";
 import type { SimNetwork } from "./sim-network.ts";
 import type { ProcessEnd } from "./sim-process.ts";
+import type { SimStore } from "./sim-store.ts";
 import type { SimWorld } from "./sim-world.ts";
 import { isAtRest } from "./state-fingerprint.ts";
 import { writeStubbornly } from "./stubborn-writer.ts";
@@ -29,6 +30,7 @@ export interface ClusterParts {
   readonly oracles: MemberOracles;
   readonly recorder: Recorder;
   readonly archive?: SimArchive | null;
+  readonly witness?: SimStore | null;
   readonly age?: Age | null;
 }
 
@@ -53,7 +55,7 @@ export class SimCluster {
     const initialCluster = initialClusterOf(names);
     for (const name of names) this.#add(name, { kind: "new", initialCluster });
     parts.world.afterEvent = () => {
-      if (parts.archive) drainMicrotasks();
+      if (parts.archive || parts.witness) drainMicrotasks();
       this.#checkLeases();
     };
   }

@@ -4,7 +4,7 @@
  */
 
 import { budget } from "../../src/base/budget.ts";
-import { silentLogger } from "../../src/io/index.ts";
+import { type ObjectStore, RetryingStore, silentLogger } from "../../src/io/index.ts";
 import type { Config } from "../../src/member/settings/index.ts";
 import type { MemberOptions } from "../../src/server/index.ts";
 import { Member } from "../../src/server/index.ts";
@@ -14,11 +14,12 @@ import type { Age } from "./age.ts";
 import { forbidDivergence } from "./forbid-divergence.ts";
 import type { MemberOracles } from "./member-oracles.ts";
 import { DEFAULT_FLAGS, optionsOfFlags, type RandomSettings } from "./random-settings.ts";
-import type { SimArchive } from "./sim-archive.ts";
+import { Life, type SimArchive } from "./sim-archive.ts";
 import { SimDisk } from "./sim-disk.ts";
 import { SimMemory } from "./sim-memory.ts";
 import type { SimNetwork } from "./sim-network.ts";
 import { type ProcessEnd, ProcessExit, SimProcess } from "./sim-process.ts";
+import type { SimStore } from "./sim-store.ts";
 import { SimTransport } from "./sim-transport.ts";
 import type { SimWorld } from "./sim-world.ts";
 
@@ -33,6 +34,8 @@ export interface SimMemberParts {
   readonly age?: Age | null;
   /** Null for members that archive nothing. */
   readonly archive: SimArchive | null;
+  /** Null or absent without --witness. */
+  readonly witness?: SimStore | null;
   /** The program ended by itself. */
   readonly onEnd: (member: SimMember, end: ProcessEnd) => void;
 }
@@ -243,12 +246,20 @@ export class SimMember {
       disk: this.disk,
       clock: process,
       random: process.random(),
+      witness: this.#witnessStore(),
       transport,
       onDiskFailure: (error) => {
         throw new ProcessExit(`disk ${error.code}: ${error.message}`);
       },
       onRemoved: () => this.#endRemoved(),
     };
+  }
+
+  /** The store stops with the process, although promises of the member may still be settling. */
+  #witnessStore(): ObjectStore | undefined {
+    const { process } = this;
+    const port = this.#parts.witness?.portOf(process);
+    return port && new RetryingStore(port, new Life(process).clock, process.random());
   }
 
   #open(options: MemberOptions, transport: SimTransport): void {

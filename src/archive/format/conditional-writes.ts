@@ -1,9 +1,5 @@
-/** Tests and records whether a store lets only one write of a name succeed, on which the order of the log depends. */
-import { utf8 } from "../../base/bytes.ts";
+/** Records whether a store lets only one write of a name succeed, on which the order of the log depends. */
 import type { ObjectStore } from "../../io/index.ts";
-
-/** Simultaneous writes of one name. */
-const WRITERS = 4;
 
 const GENERAL_ADVICE =
   "Some stores support conditional writes only without versioning. " +
@@ -33,18 +29,5 @@ export class ConditionalWrites {
       `conditional writes (If-None-Match) to ${url} are not atomic, ` +
       `so overlapping instances can overwrite each other's writes. ${advice}`
     );
-  }
-
-  /** Returns whether at most one of several simultaneous writes creates an unused name. Throws ObjectStoreError. */
-  async hasOneWinner(name: string): Promise<boolean> {
-    // The contents differ, because a retried write takes an identical object for its own.
-    const writes = Array.from({ length: WRITERS }, (_, writer) =>
-      this.#store.create(name, utf8(String(writer))),
-    );
-    // A store may reject the losers with any error.
-    const outcomes = await Promise.allSettled(writes);
-    const winners = outcomes.filter((each) => each.status === "fulfilled" && each.value).length;
-    if (winners === 0) await Promise.all(writes);
-    return winners <= 1;
   }
 }

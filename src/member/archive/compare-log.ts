@@ -1,5 +1,12 @@
 /** Compares the log on a member's disk with an entry of the archive. */
-import { type ArchiveFiles, type EntryIdentity, isSameEntry } from "../../archive/index.ts";
+import {
+  type ArchiveFiles,
+  type EntryIdentity,
+  findEnd,
+  isSameEntry,
+  ownTimelines,
+  readCatalog,
+} from "../../archive/index.ts";
 import { runSteps } from "../../base/budget.ts";
 import type { MemberOptions } from "../../server/index.ts";
 import { LogReader } from "../../wal/index.ts";
@@ -27,4 +34,15 @@ export function compareLog(
   const isCommitted = last.index <= committedIndex;
   if (hasSameEntry(archive, options, last) ?? isCommitted) return "contains";
   return isCommitted ? "diverged" : "behind";
+}
+
+/** Returns the last entry that a cluster has archived, or null. `own` is the timeline that a member knows, or "". */
+export async function lastArchivedEntry(
+  archive: ArchiveFiles,
+  clusterId: bigint,
+  own: string,
+): Promise<EntryIdentity | null> {
+  const catalog = await readCatalog(archive);
+  const [timeline] = ownTimelines(catalog, clusterId, own).lineage;
+  return timeline === undefined ? null : ((await findEnd(archive, timeline))?.last ?? null);
 }

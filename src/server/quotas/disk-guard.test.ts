@@ -63,7 +63,7 @@ function start(own, others = [], given = {}) {
     waiting: gettersOf(facts),
     store: gettersOf(facts),
     wal: { writtenBytes: 100 },
-    node: { memberId: 1n, raft: { configuration: { voters } } },
+    node: { memberId: 1n, raft: { configuration: { voters }, countedVoters: voters } },
     wake: mock(),
     clock,
     logger,

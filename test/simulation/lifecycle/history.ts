@@ -172,6 +172,16 @@ export class History extends Ledger {
     return true;
   }
 
+  /** Checks that a linearizable read has every write that was seen before it. Unlike `check`, it may run at any time. */
+  async checkRead(instance: Instance): Promise<void> {
+    const floor = this.#revisionMax;
+    const read = await this.#read(instance);
+    if (read === null) return;
+    if (read.revision < floor)
+      this.#stage.report("stale-read", `${instance.name} read ${read.revision} after ${floor}`);
+    this.#stage.count("checked: read");
+  }
+
   /** Returns the revision of each key, or null if the member does not respond. */
   async #read(instance: Instance) {
     const request = decodeRangeRequest(encoded(encodeRangeRequest, ALL_KEYS));

@@ -55,7 +55,11 @@ export class Instance extends SupervisedMember {
         ...machine.flags,
       },
       host: { embedding: profile.embedding },
-      options: { scrubIntervalMs: profile.scrubIntervalMs, ...profile.overrides },
+      options: {
+        scrubIntervalMs: profile.scrubIntervalMs,
+        ...profile.overrides,
+        ...profile.optionsOf?.(this),
+      },
       network,
       bucket,
       objectsPerMerge: 20,

@@ -31,6 +31,8 @@ export interface Profile {
   readonly flags?: Partial<Config>;
   /** Replaces options of all members. */
   readonly overrides?: Partial<MemberOptions>;
+  /** Returns further options of one member. */
+  readonly optionsOf?: (instance: Instance) => Partial<MemberOptions>;
 }
 
 export interface Machine {
