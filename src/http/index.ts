@@ -20,6 +20,7 @@ export {
 } from "./http2/index.ts";
 export type { CallCounters } from "./json/index.ts";
 export { jsonBytesMax } from "./json/request-body.ts";
+export { LargeTransactions } from "./large-transactions.ts";
 export { parseListenUrl } from "./listener/address.ts";
 export { EndedConnections } from "./listener/ended-connections.ts";
 export type { UpgradeHandler, UpgradeRequest } from "./listener/first-bytes.ts";

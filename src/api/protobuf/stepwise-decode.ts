@@ -43,6 +43,27 @@ export function countFields(
   }
 }
 
+/** Counts the fields of a message without those of the messages in it. It stops at `countMax` or at malformed bytes. */
+export function countOuterFields(
+  bytes: Uint8Array,
+  start: number,
+  end: number,
+  countMax: number,
+): number {
+  counter.reset(bytes, start);
+  let count = 0;
+  try {
+    for (; counter.position < end && count < countMax; count++) {
+      const tag = counter.tag(end);
+      if ((tag & 7) === START_GROUP) break;
+      counter.skip(tag, end);
+    }
+  } catch (error) {
+    if (!(error instanceof ProtoError)) throw error;
+  }
+  return count;
+}
+
 function countUpTo(shape: MessageShape, end: number, countMax: number): number {
   let count = 0;
   while (counter.position < end && count <= countMax) {

@@ -10,12 +10,12 @@ import {
   type TxnRequest,
   type UnaryCall,
 } from "../../api/index.ts";
-import { budget } from "../../base/budget.ts";
+import { budget, runSteps } from "../../base/budget.ts";
 import { SimClock } from "../../io/testing/sim-clock.ts";
 import { ByteBudget } from "../http2/index.ts";
 import { bindMethods, GrpcServer, inflateGzip } from "../index.ts";
 import { someServices } from "../testing/services.ts";
-import { DeferredRequest } from "./deferred-request.ts";
+import { DeferredRequest, fieldCountOf } from "./deferred-request.ts";
 
 const FRAME_BYTES = 16_384;
 
@@ -102,9 +102,9 @@ test.each([
   const memory = grpc.peer("", "test", requests.open());
   const method = bindMethods(someServices({})).find(({ path }) => path.endsWith("/Txn"));
   const options = { policy: OPEN_POLICY, background: { mayStart: () => false } };
-  expect(() => [...new DeferredRequest(NESTED, false).decode(method, {}, options, memory)]).toThrow(
-    text,
-  );
+  expect(() => [
+    ...new DeferredRequest(NESTED, Infinity, NESTED.length).decode(method, {}, options, memory),
+  ]).toThrow(text);
 });
 
 test("decoding stops when the client resets its stream", () => {
@@ -138,4 +138,26 @@ test("a flood of tiny requests on one stream is delivered over many turns", () =
   expect(watchIds.length).toBeLessThan(5000);
   expect(finish()).toBeLessThan(5000);
   expect(watchIds.length).toBe(20_001);
+});
+
+test("the requests of a stream count as complete until they are delivered", () => {
+  const { requests, call, finish } = setup();
+  const message = envelope(encoded(encodeWatchRequest, { cancel_request: {} }));
+  call(1, "Watch/Watch", Buffer.alloc(20_000 * message.length, message));
+  expect(requests.completeCount).toBe(1);
+  finish();
+  expect(requests.completeCount).toBe(0);
+});
+
+test("a watch may have as many filters as fit into 2,048 fields, even in a busy turn", () => {
+  const method = bindMethods(someServices({})).find(({ path }) => path.endsWith("/Watch"));
+  const options = { policy: OPEN_POLICY, background: { mayStart: () => false } };
+  const decode = (count) => {
+    const create_request = { key: Uint8Array.of(1), filters: Array(count).fill(1) };
+    const bytes = encoded(encodeWatchRequest, { create_request });
+    const request = new DeferredRequest(bytes, fieldCountOf(method, bytes, 0, bytes.length), 0);
+    return runSteps(request.decode(method, {}, options, {})).create_request.filters.length;
+  };
+  expect(decode(2040)).toBe(2040);
+  expect(() => decode(2048)).toThrow("request is too large");
 });

@@ -5,6 +5,7 @@
 import {
   type CallContext,
   countFields,
+  countOuterFields,
   decodeInSteps,
   EtcdError,
   errTooLargeForMemory,
@@ -17,6 +18,7 @@ import {
 } from "../../api/index.ts";
 import { budget, type Steps } from "../../base/budget.ts";
 import type { Background } from "../../io/index.ts";
+import { COUNTED_OPERATIONS_MAX, SMALL_OPERATIONS_MAX } from "../large-transactions.ts";
 import type { GrpcPeer } from "./grpc-peer.ts";
 import type { GrpcMethod } from "./method-table.ts";
 
@@ -40,40 +42,59 @@ const STEP_FIELDS_MAX = 2048;
 /** Maximum size of a request whose type has no table, so that it cannot be decoded in steps. */
 const UNTYPED_BYTES_MAX = 8192;
 const INFLATED_BYTES_PER_UNIT = 512;
+/** Number of fields that an ordinary operation has at most. */
+const OPERATION_FIELDS_MAX = 8;
 
-/** Returns whether a message may be decoded at once. If so, that work is charged to the budget. */
-export function admitsDecode(
+/** Returns the number of fields in a message, as far as that decides how it is decoded. */
+export function fieldCountOf(
   { requestType }: GrpcMethod,
   bytes: Uint8Array,
   start: number,
   end: number,
-  background: Background,
-): boolean {
-  if (end - start <= UNCOUNTED_BYTES_MAX) return true;
-  if (requestType === undefined) return false;
-  const count = countFields(requestType, bytes, start, end, STEP_FIELDS_MAX);
-  if (count > STEP_FIELDS_MAX || (count > FEW_FIELDS && !background.mayStart())) return false;
-  budget.spend(count * FIELD_UNITS);
+): number {
+  if (end - start <= UNCOUNTED_BYTES_MAX) return 0;
+  if (requestType === undefined) return Number.POSITIVE_INFINITY;
+  return countFields(requestType, bytes, start, end, STEP_FIELDS_MAX);
+}
+
+/** Returns whether a message may be decoded at once. If so, that work is charged to the budget. */
+export function admitsDecode(fieldCount: number, background: Background): boolean {
+  if (fieldCount > STEP_FIELDS_MAX) return false;
+  if (fieldCount > FEW_FIELDS && !background.mayStart()) return false;
+  budget.spend(fieldCount * FIELD_UNITS);
   return true;
 }
 
+/** Estimates the comparisons and operations of a transaction. Its fields reveal nested ones. */
+export function estimateOperations(
+  bytes: Uint8Array,
+  start: number,
+  end: number,
+  fieldCount: number,
+): number {
+  if (fieldCount <= 2 * SMALL_OPERATIONS_MAX) return 0;
+  const nestedCount = Math.min(fieldCount, STEP_FIELDS_MAX) / OPERATION_FIELDS_MAX;
+  return Math.max(countOuterFields(bytes, start, end, COUNTED_OPERATIONS_MAX), nestedCount);
+}
+
 export class DeferredRequest {
-  /** Size of the message, which is that after decompression once it has been decoded. */
-  byteCount: number;
   /** Bytes that are counted for this request. */
   heldBytes: number;
-  readonly #bytes: Uint8Array;
-  readonly #isCompressed: boolean;
+  bytes: Uint8Array;
+  /** Result of `fieldCountOf`, or null if the message is compressed. */
+  fieldCount: number | null;
 
-  /** The caller has copied the bytes and counted them. */
-  constructor(bytes: Uint8Array, isCompressed: boolean) {
-    this.#bytes = bytes;
-    this.#isCompressed = isCompressed;
-    this.byteCount = bytes.length;
-    this.heldBytes = bytes.length;
+  /** The caller has copied the bytes, and has counted `heldBytes` for them. */
+  constructor(bytes: Uint8Array, fieldCount: number | null, heldBytes: number) {
+    this.bytes = bytes;
+    this.fieldCount = fieldCount;
+    this.heldBytes = heldBytes;
   }
 
-  /** Returns the message. Throws a ProtoError if it is malformed, or else an EtcdError. */
+  /**
+   * Returns the message, or this request if it has only been decompressed. Throws a ProtoError if it is malformed, or
+   * else an EtcdError.
+   */
   *decode(
     method: GrpcMethod,
     context: CallContext,
@@ -88,14 +109,16 @@ export class DeferredRequest {
       this.heldBytes += bytes;
       return true;
     };
-    let bytes = this.#bytes;
-    if (this.#isCompressed) {
-      bytes = inflated(bytes, options);
-      this.byteCount = bytes.length;
-      if (!reserve(bytes.length)) throw errUnfinishedRequests;
+    const { bytes, fieldCount } = this;
+    if (fieldCount === null) {
+      this.bytes = inflated(bytes, options);
+      if (!reserve(this.bytes.length)) throw errUnfinishedRequests;
       if (budget.isSpent()) yield;
+      this.fieldCount = fieldCountOf(method, this.bytes, 0, this.bytes.length);
+      return this;
     }
-    if (admitsDecode(method, bytes, 0, bytes.length, options.background)) {
+    if (fieldCount <= STEP_FIELDS_MAX) {
+      budget.spend(fieldCount * FIELD_UNITS);
       return method.decode(bytes, 0, bytes.length);
     }
     if (method.requestType !== undefined) {

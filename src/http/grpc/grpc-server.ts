@@ -12,6 +12,7 @@ import {
 } from "../../api/index.ts";
 import { Background, type Clock, ResponsiveClock } from "../../io/index.ts";
 import type { ByteAccount, Http2Stream, RequestHead } from "../http2/index.ts";
+import type { LargeTransactions } from "../large-transactions.ts";
 import type { CallServer } from "./call-core.ts";
 import { type CallPlan, planCall, type Refusal } from "./call-plan.ts";
 import { GrpcCounters } from "./counters.ts";
@@ -30,6 +31,8 @@ export interface GrpcServerOptions {
   /** Scheduler for decoding large requests. Without it, the server has one of its own. */
   readonly background?: Background;
   readonly policy?: RequestPolicy;
+  /** Without it, no transaction waits. */
+  readonly largeTransactions?: LargeTransactions;
   /** Largest message: in etcd --max-request-bytes plus 512 KiB. It may change. */
   readonly messageBytesMax?: () => number;
   /** Most bytes of unfinished requests of one connection. */
@@ -53,6 +56,7 @@ export class GrpcServer implements CallServer {
   readonly inflate: Inflate;
   readonly background: Background;
   readonly policy: RequestPolicy;
+  readonly largeTransactions: LargeTransactions | null;
   readonly onHandled: ((method: GrpcMethod, code: number, seconds: number) => void) | null;
   readonly tracer: CallTracer | null;
   readonly slowCalls: SlowCallObserver | null;
@@ -73,6 +77,7 @@ export class GrpcServer implements CallServer {
     this.inflate = options.inflate;
     this.background = options.background ?? new Background(options.clock);
     this.policy = options.policy ?? OPEN_POLICY;
+    this.largeTransactions = options.largeTransactions ?? null;
     this.onHandled = options.onHandled ?? null;
     this.tracer = options.tracer ?? null;
     this.slowCalls = options.slowCalls ?? null;

@@ -69,6 +69,8 @@ export class UnaryServerCall implements UnaryCall<unknown>, StreamConsumer, Mess
       core.endWithError(droppedResponseError(method, outlineOf(response)));
     }
     this.#lookAtTime(response, counters.sentBytes - sentBytes, "");
+    // The call lives until the client has read the response.
+    this.keptRequest = null;
   }
 
   fail(error: EtcdError): void {
@@ -144,7 +146,7 @@ export class UnaryServerCall implements UnaryCall<unknown>, StreamConsumer, Mess
     this.#core.decodeDeferred(deferred, UNMARSHAL_TEXT, (request) => {
       this.#isDecoding = false;
       this.#request = request;
-      this.#requestBytes = deferred.byteCount;
+      this.#requestBytes = deferred.bytes.length;
       if (this.#isDue) this.#run();
     });
   }
@@ -180,7 +182,8 @@ export class UnaryServerCall implements UnaryCall<unknown>, StreamConsumer, Mess
     this.#isDue = true;
     if (core.ended || this.#running || this.#isDecoding) return;
     this.#running = true;
-    this.arrivedMs = core.stream.connection.nowMs;
+    // The request timeout excludes the wait of a large transaction.
+    this.arrivedMs = core.hasWaited ? this.#server.nowMs() : core.stream.connection.nowMs;
     if (core.start()) {
       (core.plan.entry.method as UnaryMethod).handler(this.#request as never, this);
       core.watchDeadline();

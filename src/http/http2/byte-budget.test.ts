@@ -183,3 +183,16 @@ test("the budget keeps its share when no memory is free", () => {
   holder(budget, 40 * MEBI);
   expect(budget.bytesMax).toBe(64 * MEBI);
 });
+
+test("ByteBudget keeps a connection open while a complete request of it waits for the member", () => {
+  const budget = new ByteBudget(MEBI);
+  const closed: ByteAccount[] = [];
+  const account = holder(budget, MEBI, closed);
+  account.completeCount = 1;
+  reviewTimes(budget, 20);
+  account.completeCount = 0;
+  reviewTimes(budget, 4);
+  expect(closed).toEqual([]);
+  budget.review();
+  expect(closed).toEqual([account]);
+});

@@ -4,4 +4,5 @@ export { mayUseCertificate } from "./certificate-use.ts";
 export { gatewayPart } from "./gateway.ts";
 export { HeldBytes } from "./held-bytes.ts";
 export { errorResponse, gatewayError, httpStatus } from "./http-status.ts";
+export { awaitTurn, estimateOperations } from "./large-body.ts";
 export { jsonBytesMax, readBody } from "./request-body.ts";

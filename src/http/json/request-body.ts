@@ -16,7 +16,7 @@ import { JsonSplitter, splitterParts } from "./json-splitter.ts";
 /** Longest body in relation to the message, because of base64, names and white space. */
 const BODY_BYTES_FACTOR = 4;
 /** Longest time for a request body, as for the request of a gRPC call. */
-const BODY_TIMEOUT_MS = 5 * 60_000;
+export const BODY_TIMEOUT_MS = 5 * 60_000;
 
 /** Returns the longest body for a message that may have `messageBytesMax` bytes as protobuf. */
 export function jsonBytesMax(messageBytesMax: number): number {
@@ -34,7 +34,7 @@ export interface BodyLimits {
 
 /**
  * Returns the body, or the number of received bytes if it is too long, or an error. The bytes stay
- * counted in `held` until the caller has decoded them and resets it.
+ * counted in `held` until the caller releases them.
  */
 export async function readBody(
   request: Request,
@@ -58,7 +58,9 @@ export async function readBody(
     reader.cancel().catch(() => {});
   });
   try {
-    return await readChunks(reader, end, bytesMax, held, () => isLate);
+    const bytes = await readChunks(reader, end, bytesMax, held, () => isLate);
+    held.setComplete(bytes instanceof Uint8Array);
+    return bytes;
   } finally {
     timer.cancel();
   }

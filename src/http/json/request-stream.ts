@@ -102,10 +102,12 @@ export class JsonRequestStream implements RequestStream<unknown> {
 
   /** Delivers the requests that a chunk completes. Returns false if one of them is invalid. */
   async #deliver(chunk: Uint8Array): Promise<boolean> {
-    const { run, counter, refuse } = this.#parts;
+    const { run, counter, held, refuse } = this.#parts;
     for (const part of splitterParts(chunk)) {
       for (const text of await run(this.#splitter.pushBytes(part))) {
+        held.setComplete(true);
         const request = await run(this.#decode(text));
+        held.setComplete(false);
         if (this.#paused) await new Promise<void>((resolve) => (this.#resumed = resolve));
         const isError = request instanceof EtcdError;
         if (isError && (this.#isFirst || request === errUnfinishedRequests)) refuse(request);
