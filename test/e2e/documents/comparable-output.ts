@@ -19,3 +19,11 @@ export function comparableOutput(output: string, varies: readonly RegExp[] = [])
     .replace(/\s*\n\s*/g, "\n")
     .trim();
 }
+
+/** Returns whether the output has the lines that the manual shows. A line with only "…" stands for any number of lines. */
+export function isShownAs(output: string, shown: string): boolean {
+  const lines = shown
+    .split("\n")
+    .map((line) => (line === "…" ? "(.*\n)*" : `${RegExp.escape(line)}\n`));
+  return new RegExp(`^${lines.join("")}$`).test(`${output}\n`);
+}

@@ -4,7 +4,7 @@
 import { expect, test } from "bun:test";
 import { long, needs } from "../../support/marks.ts";
 import { allCommandBlocks } from "./command-blocks.ts";
-import { comparableOutput } from "./comparable-output.ts";
+import { comparableOutput, isShownAs } from "./comparable-output.ts";
 import { PAGES, stepOf } from "./steps.ts";
 import { terminalRequirements, UserTerminal } from "./user-terminal.ts";
 
@@ -40,6 +40,14 @@ test("outputs may differ in times, IDs and measurements, but not in revisions or
   }
 });
 
+test("the manual may omit lines of an output, but only where it says so", () => {
+  const accepted = ["a\nb\nc", "…\nc", "a\n…", "a\n…\nb\nc", "…\nb\n…"];
+  const rejected = ["a\nc", "…\nb", "b\n…", "c\n…\na", "a\n.\nc"];
+  expect([...accepted, ...rejected].filter((shown) => isShownAs("a\nb\nc", shown))).toEqual(
+    accepted,
+  );
+});
+
 /** Returns the pages that lead to a page, followed by that page. */
 function readingOrder(page) {
   const previous = PAGES[page]?.follows;
@@ -55,7 +63,9 @@ async function runBlock(terminal, block) {
   if (step.says !== undefined) expect(said).toMatch(step.says);
   if (block.output !== undefined) {
     const shown = comparableOutput(block.output, step.varies);
-    expect(comparableOutput(said, step.varies), `${block.page}:${block.line}\n${said}`).toBe(shown);
+    const output = comparableOutput(said, step.varies);
+    const abridged = isShownAs(output, shown) ? shown : output;
+    expect(abridged, `${block.page}:${block.line}\n${said}`).toBe(shown);
   }
   if (step.check !== undefined) await terminal.type(step.check);
 }
