@@ -4,6 +4,7 @@ import { envelope } from "../../test/support/grpc-fixture.ts";
 import { frame, TestPeer } from "../../test/support/http2-peer.ts";
 import { until } from "../../test/support/until.ts";
 import {
+  countFields,
   encoded,
   encodeTxnRequest,
   errNoLeader,
@@ -13,6 +14,7 @@ import {
 import { utf8 } from "../base/bytes.ts";
 import { Background, silentLogger } from "../io/index.ts";
 import { SimClock } from "../io/testing/sim-clock.ts";
+import { estimateOperations as estimateEncodedOperations } from "./grpc/deferred-request.ts";
 import { ByteBudget } from "./http2/index.ts";
 import { bindMethods, GrpcServer, inflateGzip } from "./index.ts";
 import { estimateOperations, gatewayPart } from "./json/index.ts";
@@ -100,6 +102,13 @@ test.each([
 test("the braces of JSON values do not count as operations", () => {
   const value = JSON.stringify(Array(500).fill({ a: 1 }));
   expect(estimateOperations(utf8(JSON.stringify({ else: [{ put: "a", value }] })), 1)).toBe(1);
+});
+
+test("the operations of a nested transaction count over gRPC", () => {
+  const success = Array(300).fill({ request_range: { key: utf8("a") } });
+  const bytes = encoded(encodeTxnRequest, { success: [{ request_txn: { success } }] });
+  const fieldCount = countFields("TxnRequest", bytes, 0, bytes.length, 2048);
+  expect(estimateEncodedOperations(bytes, 0, bytes.length, fieldCount)).toBeGreaterThan(64);
 });
 
 /** Serves all interfaces with a service that responds when the test says so. */
@@ -190,13 +199,16 @@ describe.each(["gRPC", "compressed gRPC", "gateway", "HTTP API"])("%s", (name) =
   }
 
   test("a large transaction waits for an earlier one, and a small one passes it", async () => {
-    const { send, sendWaiting, calls, requests, backlog } = await busySetup();
+    const { send, sendWaiting, calls, requests, backlog, clock } = await busySetup();
     await sendWaiting(700, { "idempotency-key": "0123456789abcdef" });
     expect(requests.bytes).toBe(0);
     send(64);
     await until(() => calls.length === 3);
+    clock.advance(TIMEOUT_MS);
     calls[0].call.succeed({});
     await until(() => calls.length === 4);
+    // The request timeout begins after the wait.
+    expect(calls[3].call.arrivedMs ?? clock.monotonicMs()).toBe(clock.monotonicMs());
     expect(calls.map(({ count }) => count)).toEqual([100, 100, 64, 700]);
     // The stamp is from before the wait.
     expect(calls[3].call.context.stamp).toEqual(Uint8Array.of(2));
@@ -225,6 +237,16 @@ describe.each(["gRPC", "compressed gRPC", "gateway", "HTTP API"])("%s", (name) =
     for (let second = 0; second < 310; second++) clock.advance(1000);
     await until(patient.hasEnded);
     expect([backlog.bytes, calls.length]).toEqual([0, 2]);
+  });
+
+  test("a waiting transaction gets the error that ends its wait", async () => {
+    const { sendWaiting, calls, clock, member } = await busySetup();
+    const waiting = await sendWaiting(100);
+    member.hasLeader = false;
+    clock.advance(TIMEOUT_MS);
+    calls[0].call.fail(errNoLeader);
+    await until(waiting.hasEnded);
+    expect(calls.length).toBe(2);
   });
 
   test("a transaction is rejected if the queue is full", async () => {
