@@ -1017,6 +1017,12 @@ test.each([
   ["the follower knows an earlier record", HELD_BY_2, READY, /^$/],
   ["one lacks the flag", { witness: null }, WAITING, /^witness risk m1 runs without[^\n]*$/],
   ["the store fails for the follower", FAILED, READY, /^witness risk m1 cannot.*access denied/],
+  [
+    "the store hangs",
+    READY,
+    { ...READY, pendingTests: ["witness"] },
+    /^witness risk .* to m2 in time/,
+  ],
   ["the locations differ", WAITING, WAITING, /^witness risk .*no mark[^\n]*$/],
   ["the follower catches up", HELD_BY_2, HELD_BY_2, /^witness risk Only m2 [^\n]*$/],
   ["the holder is alone", null, HELD_BY_2, /^members fault m1 .*\nwitness risk Only m2 [^\n]*$/],

@@ -52,6 +52,10 @@ export class SelfTest {
         SELF_TEST_WAIT_MS,
         this.#track("files", () => this.#testFiles()),
       ),
+      this.#within(
+        SELF_TEST_WAIT_MS,
+        this.#track("witness", async () => member.witness?.refresh()),
+      ),
       this.#track("reads", () => this.#read(Math.max(READ_TIMEOUT_MS_MIN, timeoutMs))),
       this.#within(
         GAP_CHECK_WAIT_MS,
