@@ -117,7 +117,7 @@ class FaultRound {
     load.start();
     for (const watcher of seenBy) watcher.start();
     try {
-      await this.#inject();
+      await this.#inject(load);
       await recover(cluster);
       const { writesMin = 0 } = this.#options;
       await cluster.wait(`${writesMin} writes`, async () => load.acknowledgedWrites >= writesMin);
@@ -149,28 +149,29 @@ class FaultRound {
     return this.#result(load, events);
   }
 
-  async #inject(): Promise<void> {
+  async #inject(load: RecordedLoad): Promise<void> {
     const { faults: asked } = this.#options;
     if (!("seconds" in asked)) {
-      for (const name of asked) await this.#fault(name);
+      for (const name of asked) await this.#fault(name, load);
       return;
     }
     const endMs = performance.now() + asked.seconds * 1000;
     const { kind = "cairn" } = this.#options;
     const possible = faultNames.filter((name) => isPossible(name, this.#cluster, kind));
     while (performance.now() < endMs) {
-      await this.#fault(possible[this.#random.below(possible.length)]!);
+      await this.#fault(possible[this.#random.below(possible.length)]!, load);
       if (this.#random.chance(0.3)) await this.#compact();
     }
   }
 
-  async #fault(name: FaultName): Promise<void> {
+  async #fault(name: FaultName, load: RecordedLoad): Promise<void> {
     await Bun.sleep(200 + this.#random.below(400));
     this.#options.log?.(name);
     const context: FaultContext = {
       cluster: this.#cluster,
       random: this.#random,
       witness: this.#options.witness,
+      acknowledgedWrites: () => load.acknowledgedWrites,
       violate: (rule, message) => this.#violations.push({ rule, message }),
     };
     try {

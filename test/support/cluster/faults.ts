@@ -20,6 +20,7 @@ export interface FaultContext {
   readonly cluster: ClusterProcesses;
   readonly random: SeededRandom;
   readonly witness?: WitnessStore | undefined;
+  readonly acknowledgedWrites: () => number;
   /** What must not have happened although the process goes on. */
   readonly violate: (rule: string, message: string) => void;
 }
@@ -135,6 +136,15 @@ async function wipe(context: FaultContext, state: "new" | "existing"): Promise<v
 
 const PAIR_FAULTS = ["killed", "stopped", "paused", "isolated", "reset", "deaf", "mute"] as const;
 const PAIR_STEPS = 8;
+const PROGRESS_WRITES = 10;
+const PROGRESS_ELECTIONS = 20;
+
+/** Lets clients write, also on a slow machine. It gives up in time, because a member may be waiting for the holder. */
+async function awaitProgress({ cluster, acknowledgedWrites }: FaultContext): Promise<void> {
+  const endMs = performance.now() + PROGRESS_ELECTIONS * cluster.options.electionMs;
+  const wanted = acknowledgedWrites() + PROGRESS_WRITES;
+  while (acknowledgedWrites() < wanted && performance.now() < endMs) await Bun.sleep(50);
+}
 
 /**
  * Begins and ends faults of two members and their witness, without waiting for a recovery in between. Some steps are
@@ -156,12 +166,15 @@ async function overlappingFaults(context: FaultContext): Promise<void> {
         const name = PAIR_FAULTS[random.below(PAIR_FAULTS.length)]!;
         cures.set(target, (await hold(cluster, name, [target])).end);
       }
-      await lapse(context, random.chance(0.3) ? 0.3 : 5);
+      const isShort = random.chance(0.3);
+      await lapse(context, isShort ? 0.3 : 3);
+      if (!isShort && cures.size < 2) await awaitProgress(context);
     }
   } finally {
     for (const cure of cures.values()) await cure();
   }
   await cluster.waitHealthy();
+  await awaitProgress(context);
 }
 
 const SEQUENCES = {
