@@ -185,8 +185,8 @@ export interface MetricsSource {
 
 /** State of a cluster's archive, for the metrics. */
 export interface ArchiveState {
-  /** Returns the age of the oldest write that the archive lacks; 0 if this member does not lead. */
-  lagSeconds(): number;
+  /** Returns the age of the oldest write that the archive lacks; null if this member does not lead. */
+  lagSeconds(): number | null;
   /** Returns the result of the last restore that was tried; null if this member does not know. */
   proof(): ArchiveProof | null;
   /** Whether the leader writes another archive than this member has. */
@@ -197,8 +197,10 @@ export interface ArchiveState {
   gapEndMs(): number | null;
   /** Lists the whole log of the archive if this member writes it, unless it has done so recently. */
   checkGaps(): Promise<void>;
-  /** Whether this member writes the archive, and cannot remove its expired objects. */
-  isRetentionStalled(): boolean;
+  /** Asks the leader to check now whether objects of the latest state are missing. */
+  requestAudit(): void;
+  /** Returns whether expired objects cannot be removed; null if this member does not write the archive. */
+  isRetentionStalled(): boolean | null;
   /** Returns whether the cluster writes the current timeline; null if this member does not know. */
   isCurrent(): boolean | null;
   /** Returns the timeline that the cluster writes; "" if this member does not know. */

@@ -77,7 +77,13 @@ export const clusterOverview = z.strictObject({
   archive: z.optional(
     z.strictObject({
       address: z.string(),
-      lagSeconds: z.number().check(z.describe("Age of the oldest write that is not archived yet.")),
+      lagSeconds: z
+        .nullable(z.number())
+        .check(
+          z.describe(
+            "Age of the oldest write that is not archived yet; null if no leader reports it.",
+          ),
+        ),
       retentionSeconds: z
         .number()
         .check(z.describe("Retention period of the archive; 0 keeps everything.")),

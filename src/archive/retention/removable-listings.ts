@@ -52,7 +52,11 @@ export async function* listReplaced(
   // A takeover stays beside its merged file forever.
   const markers = new Set<number>();
   await visitObjects(archive, timeline, ["takeover"], ({ first }) => markers.add(first));
-  const { firsts, lasts } = await listBounds(archive, timeline, markers);
+  const { firsts, lasts } = await listBounds(
+    archive,
+    timeline,
+    ({ folder, first }) => folder !== "log" || !markers.has(first),
+  );
   const end = lasts.at(-1) ?? 0;
   const overlaps = firsts.filter((first, at) => first <= (lasts[at - 1] ?? 0));
   for (let at = 0; at < overlaps.length; at += REMOVAL_BATCH) {

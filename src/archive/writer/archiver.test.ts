@@ -228,6 +228,10 @@ test("a new leader does not take all that it followed for missing", async () => 
     fixture.write(member);
     await log.advance(60_000);
   }
+  expect([member.archiver.lagSeconds(), member.archiver.isRetentionStalled()]).toEqual([
+    null,
+    null,
+  ]);
   store.faults = { next: () => "refused" };
   member.isLeading = true;
   await log.advance(5000);

@@ -11,10 +11,13 @@ export class GapCheck {
   /** Time since which everything can be restored again; null if no gap is known. */
   gapEndMs: number | null = null;
   readonly #archive: ArchiveFiles;
+  readonly #onLatestLost: () => void;
   #dueMs = Number.NEGATIVE_INFINITY;
 
-  constructor(archive: ArchiveFiles) {
+  /** `onLatestLost` is called if no range reaches the end of the log. */
+  constructor(archive: ArchiveFiles, onLatestLost: () => void) {
     this.#archive = archive;
+    this.#onLatestLost = onLatestLost;
   }
 
   /** Updates the result, unless it is recent or another check is running. */
@@ -29,6 +32,7 @@ export class GapCheck {
       const latest = ranges.at(-1);
       const hasLoss = hasGap || ranges.length > 1;
       this.gapEndMs = hasLoss && latest?.to === null ? latest.from.wallMs : null;
+      if (latest?.to !== null) this.#onLatestLost();
       keptMs = Math.max(keptMs, KEPT_FACTOR * (clock.monotonicMs() - startMs));
     } catch (error) {
       // The audit and the access check report a store that fails.

@@ -38,8 +38,9 @@ function addArchiveFamilies(registry: MetricsRegistry, instruments: MemberInstru
   };
   add(
     "cairn_archive_lag_seconds",
-    "Age of the oldest write that has not been archived yet. Always 0 on followers.",
-    (archive) => archive.lagSeconds(),
+    "Age of the oldest write that has not been archived yet. NaN on members that do not lead.",
+    // The series is never omitted, because alerts use it to find the members that have an archive.
+    (archive) => archive.lagSeconds() ?? Number.NaN,
   );
   add(
     "cairn_archive_proof_age_seconds",
@@ -68,7 +69,10 @@ function addArchiveFamilies(registry: MetricsRegistry, instruments: MemberInstru
   add(
     "cairn_archive_retention_stalled",
     "Whether objects that are older than the retention period cannot be removed from the archive. Leader only.",
-    (archive) => Number(archive.isRetentionStalled()),
+    (archive) => {
+      const isStalled = archive.isRetentionStalled();
+      return isStalled === null ? undefined : Number(isStalled);
+    },
   );
   add(
     "cairn_archive_timeline_not_current",

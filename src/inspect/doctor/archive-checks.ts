@@ -3,6 +3,7 @@ import { accessFindings, keyFindings } from "./archive-access-checks.ts";
 import type { ClusterFacts } from "./cluster-facts.ts";
 import type { Finding } from "./finding.ts";
 import { type ClusterCheck, DAY_SECONDS, each, namesOf, reporting } from "./member-check.ts";
+import { type Fact, UNKNOWN } from "./member-report.ts";
 
 const ARCHIVE_LAG_SECONDS = 60;
 const PROOF_DAYS = 2;
@@ -47,7 +48,7 @@ const archiveOfEach = each(
       ? restoreTestFinding(details?.restoreTestFailure, name)
       : null;
     if (testFailure?.severity === "fault") return testFailure;
-    if (lagSeconds > ARCHIVE_LAG_SECONDS) {
+    if (lagSeconds !== undefined && lagSeconds > ARCHIVE_LAG_SECONDS) {
       const what = `Writes from the last ${Math.round(lagSeconds)} s have not been archived.`;
       return {
         severity: "fault",
@@ -71,6 +72,14 @@ const archiveOfEach = each(
     };
   },
 );
+
+/** Returns the archive's lag as the leader reports it. The other members of release 0.15.0 report 0. */
+export function archiveLagSeconds({ members }: ClusterFacts): Fact<number> {
+  const lags = members.flatMap(({ id, report }) =>
+    report?.leader === id ? (report.archive?.lagSeconds ?? []) : [],
+  );
+  return lags.length === 0 ? UNKNOWN : Math.max(...lags);
+}
 
 /** A member of an earlier release does not report the kind of the failure. */
 function restoreTestFinding(failure: string | null | undefined, name: string): Finding {

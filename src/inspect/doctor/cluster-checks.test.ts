@@ -3,6 +3,7 @@
 
 import { expect, test } from "bun:test";
 import { AlarmType } from "../../api/index.ts";
+import { archiveLagSeconds } from "./archive-checks.ts";
 import { CLUSTER_CHECKS, diagnose } from "./cluster-checks.ts";
 import type { ClusterFacts, MemberFacts } from "./cluster-facts.ts";
 import { findingsOf } from "./finding.ts";
@@ -1203,7 +1204,9 @@ test.each([
   const found = diagnose(facts);
   expect(found).toMatchObject(note === null ? [] : [{ severity: "note", what: note }]);
   expect(clusterSummary(facts, found, null)).toStartWith(
-    note === null ? "All is well" : `No check has failed, but ${note}`,
+    note === null
+      ? "All is well"
+      : `No check has failed, but ${note.replace("The archive", "the archive")}`,
   );
 });
 
@@ -1265,3 +1268,19 @@ test.each([
     expect(inconclusiveChecks(facts, [])).toHaveLength(count);
   },
 );
+
+test.each([
+  ["the leader reports it", 7, [member(1), member(2, { report: lagging(7) })]],
+  ["only followers of release 0.15.0 report 0", undefined, [member(1, { report: lagging(0) })]],
+  ["the leader has just stepped down", undefined, [member(2, { report: lagging(undefined) })]],
+  ["the quorum is lost", undefined, [member(1, leaderless), member(2, down), member(3, down)]],
+])("if %s, the lag of the archive is %p", (_, expected, members) => {
+  const facts = cluster({ members });
+  expect(archiveLagSeconds(facts)).toBe(expected);
+  const notes = inconclusiveChecks(facts, diagnose(facts)).join();
+  expect(notes.includes("whether the latest writes are archived")).toBe(expected === undefined);
+});
+
+function lagging(lagSeconds) {
+  return { ...REPORT, archive: { ...REPORT.archive, lagSeconds } };
+}

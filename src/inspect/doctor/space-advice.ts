@@ -56,7 +56,8 @@ export function stateRemedy({ space, reclaimableBytes = 0 }: MemberReport): stri
   const { liveBytes, historyBytes, leaseBytes, otherBytes } = space;
   if (leaseBytes + otherBytes <= liveBytes + historyBytes - reclaimableBytes) return null;
   return leaseBytes >= otherBytes
-    ? "Leases take most of the space, so revoke unused ones (cairn ctl lease list, then cairn ctl lease revoke ID)"
+    ? "Leases take most of the space. Each key with a TTL has its own, so delete such keys (cairn ctl del " +
+        "--prefix PREFIX), revoke unused leases (cairn ctl lease list, then cairn ctl lease revoke ID)"
     : "Users, roles, idempotency records or partly filled pages take most of the space. The records " +
         "expire within minutes, so wait or delete unused users and roles";
 }

@@ -21,7 +21,7 @@ export function clusterSummary(
   const [first] = findings;
   if (first === undefined) {
     const note = all.find(({ mayBeFault }) => mayBeFault);
-    if (note !== undefined) return `No check has failed, but ${note.what}`;
+    if (note !== undefined) return `No check has failed, but ${note.what.replace(/^The /, "the ")}`;
     const [doubt] = inconclusiveChecks(facts, findings);
     if (doubt !== undefined) return `No problems were found in what could be checked. ${doubt}`;
     const known = members.find(({ report }) => report !== null)?.report?.leader;

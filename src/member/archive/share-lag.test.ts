@@ -13,6 +13,7 @@ test.each([
   ["has no leader", [], { leader: 0n }],
   ["gets no response", [], { response: null }],
   ["has a leader that does not know the request", [], { response: UNKNOWN }],
+  ["asks a member that no longer leads", [], { response: { status: 0, body: utf8("NaN") } }],
   ["gets another leader while it asks", [], { laterLeader: 3n }],
 ])("a member that %s notes the lags %j, and reports its own", (_, expected, row) => {
   const { leader = 2n, laterLeader = leader, response = LAG } = row;

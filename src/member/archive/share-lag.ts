@@ -13,15 +13,16 @@ export function shareLag(
   archiver: Archiver,
 ): Timer {
   edge.answerPeers(REQUEST, (_from, _body, respond) =>
-    respond({ status: 0, body: utf8(String(archiver.lagSeconds())) }),
+    respond({ status: 0, body: utf8(String(archiver.lagSeconds() ?? Number.NaN)) }),
   );
   return every(clock, EVERY_MS, () => {
     const leader = edge.state.node.leader();
     if (leader === 0n || leader === edge.memberId) return;
     transport.request(leader, REQUEST, EMPTY_BYTES, ANSWER_MS, (response) => {
-      // A member that has lost the leadership in the meantime reports 0.
       if (response?.status !== 0 || edge.state.node.leader() !== leader) return;
-      archiver.noteLeaderLag(Number(utf8Text(response.body)));
+      // A member that has lost the leadership in the meantime does not know the lag.
+      const seconds = Number(utf8Text(response.body));
+      if (!Number.isNaN(seconds)) archiver.noteLeaderLag(seconds);
     });
   });
 }

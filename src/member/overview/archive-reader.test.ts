@@ -1,4 +1,4 @@
-import { expect, spyOn, test } from "bun:test";
+import { expect, mock, spyOn, test } from "bun:test";
 import * as archives from "../../archive/index.ts";
 import { ArchiveFixture } from "../../archive/testing/archive-fixture.ts";
 import { ScriptedCluster } from "../../archive/testing/scripted-cluster.ts";
@@ -24,11 +24,16 @@ test.each([
   const survey = await archives.surveyTimeline(files, cluster.timeline);
   using _open = spyOn(opening, "openArchiveAt").mockResolvedValue({ files });
   using _size = spyOn(archives, "measureTimeline").mockResolvedValue({ objects: 1000, bytes: 1 });
+  const archive = { timeline: () => cluster.timeline, requestAudit: mock() };
   const reader = new ArchiveReader({
     clock,
     log: { named: () => silentLogger },
     config: { archive: files.store.url, "in-memory": true },
-    member: { clusterId: cluster.clusterId, access: { isOn: () => false } },
+    member: {
+      clusterId: cluster.clusterId,
+      access: { isOn: () => false },
+      state: { instruments: { archive } },
+    },
   });
   const ranges = async () =>
     (await reader.read({})).timelines[0].ranges.map(({ from, to }) => [
@@ -45,4 +50,5 @@ test.each([
   });
   await log.advance(passedMs);
   expect(await ranges()).toEqual(isListed ? [[1, 2]] : INTACT);
+  expect(archive.requestAudit).toHaveBeenCalledTimes(row[0] === "a loss" ? 1 : 0);
 });

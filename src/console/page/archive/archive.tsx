@@ -5,6 +5,7 @@ import { Shown } from "../parts/states.tsx";
 import { ARCHIVE_EVERY_MS, readArchive } from "../state/archive.ts";
 import { type Cluster, useCluster } from "../state/cluster.ts";
 import { useMay } from "../state/permissions.ts";
+import { useConnection } from "../state/status.ts";
 import { useData } from "../state/use-data.ts";
 import { countText, spanText } from "../text/format.ts";
 import { Copy } from "./copy.tsx";
@@ -31,13 +32,19 @@ export function Archive() {
 }
 
 function WholeCluster() {
+  const loaded = useCluster();
+  const isCurrent = useConnection().state === "connected" && loaded.freshness.state === "current";
   return (
-    <Shown of={useCluster()} name="the archive">
+    <Shown of={loaded} name="the archive">
       {(cluster) => (
         <>
           <LastRestore cluster={cluster} />
           <Findings findings={findingsOf(cluster)} archive={cluster.archive?.address} />
-          {cluster.archive === undefined ? <NoArchive /> : <Content cluster={cluster} />}
+          {cluster.archive === undefined ? (
+            <NoArchive />
+          ) : (
+            <Content cluster={cluster} lagSeconds={isCurrent ? cluster.archive.lagSeconds : null} />
+          )}
         </>
       )}
     </Shown>
@@ -59,27 +66,48 @@ function findingsOf({ findings }: Cluster): Cluster["findings"] {
   return findings.filter(({ check }) => check === "archive");
 }
 
+interface ContentProps {
+  readonly cluster: Cluster;
+  /** Null if it is unknown. */
+  readonly lagSeconds: number | null;
+}
+
 /** The lag comes from the cluster, so it is shown even if the archive's store refuses or hangs. */
-function Content({ cluster }: { readonly cluster: Cluster }) {
-  const { lagSeconds } = cluster.archive!;
-  const isBehind = lagSeconds > LAG_SECONDS_MAX;
-  const isWell = !isBehind && findingsOf(cluster).every(({ severity }) => severity !== "fault");
+function Content({ cluster, lagSeconds }: ContentProps) {
+  const hasFault = findingsOf(cluster).some(({ severity }) => severity === "fault");
+  const isWell = lagSeconds !== null && lagSeconds <= LAG_SECONDS_MAX && !hasFault;
   // The archive's listing is refreshed less often than the cluster's revision.
   const archivedRevision = isWell && lagSeconds < 1 ? cluster.revision : 0;
   return (
     <>
-      <p class={isBehind ? "caution" : "note"} role="status">
-        {isBehind && <strong>The archive is behind. </strong>}
-        {lagSeconds < 1
-          ? "No write is waiting to be archived."
-          : `Writes from the last ${spanText(lagSeconds)} are waiting to be archived.`}
-      </p>
+      <Lag seconds={lagSeconds} />
       <Shown of={useData("archive", readArchive, ARCHIVE_EVERY_MS, isWell)} name="the archive">
         {(archive) => (
           <Copy archive={archive} isWell={isWell} archivedRevision={archivedRevision} />
         )}
       </Shown>
     </>
+  );
+}
+
+function Lag({ seconds }: { readonly seconds: number | null }) {
+  if (seconds === null) {
+    return (
+      <p class="caution" role="status">
+        <strong>It is unknown whether the latest writes are archived,</strong> because no leader
+        reports that now. Keep the members' data directories, which may have writes that the archive
+        lacks.
+      </p>
+    );
+  }
+  const isBehind = seconds > LAG_SECONDS_MAX;
+  return (
+    <p class={isBehind ? "caution" : "note"} role="status">
+      {isBehind && <strong>The archive is behind. </strong>}
+      {seconds < 1
+        ? "No write is waiting to be archived."
+        : `Writes from the last ${spanText(seconds)} are waiting to be archived.`}
+    </p>
   );
 }
 

@@ -13,7 +13,7 @@ type Mark = NonNullable<Timeline["oldest"]>;
 
 interface CopyProps {
   readonly archive: ArchiveOverview;
-  /** False if the archive lags or has a fault. */
+  /** False if the archive lags or has a fault, or if its lag is unknown. */
   readonly isWell: boolean;
   /** Current revision if no write is waiting to be archived, and 0 otherwise. */
   readonly archivedRevision: number;
@@ -47,7 +47,8 @@ export function Copy({ archive: { address, timelines }, isWell, archivedRevision
       </p>
       {ranges.some(({ to }) => to !== null) && (
         <p class="caution">
-          <strong>Other times cannot be restored,</strong> because the archive has lost objects.
+          <strong>Other times cannot be restored,</strong> because objects of the archive are
+          missing or corrupt.
         </p>
       )}
       {oldest.revision > 1 && (
@@ -56,6 +57,10 @@ export function Copy({ archive: { address, timelines }, isWell, archivedRevision
           That history has expired, was lost with the archive's files, or was never archived here.
         </p>
       )}
+      <p class="note">
+        These times leave out only the damage that is known. To find all of it, run{" "}
+        <code>cairn archive verify</code>, which reads every object.
+      </p>
       <LastProof timeline={timeline} />
       <Chooser address={address} timeline={timeline.name} ranges={ranges} newest={latest} />
     </>

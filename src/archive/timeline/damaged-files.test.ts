@@ -1,0 +1,29 @@
+import { expect, spyOn, test } from "bun:test";
+import { ObjectStoreError } from "../../io/index.ts";
+import { ArchiveFixture } from "../testing/archive-fixture.ts";
+import { SmallestFiles } from "./damaged-files.ts";
+
+const fileOf = (bytes) => ({ name: `${bytes}`, bytes, modifiedMs: 0 });
+
+test.each([
+  ["3,000 small files", 3000, 100, 1024],
+  ["large files", 20, 1_000_000, 8],
+])("of %s, only the smallest are read, and only once", async (_, count, bytes, expected) => {
+  const { files } = new ArchiveFixture().log;
+  using read = spyOn(files, "read").mockResolvedValue(new Uint8Array(60));
+  const smallest = new SmallestFiles();
+  for (let at = count; at > 0; at--) smallest.add(fileOf(bytes + at));
+  for (const _round of [1, 2]) {
+    const damaged = await smallest.findDamaged(files);
+    expect([damaged.length, damaged[0].bytes]).toEqual([expected, bytes + 1]);
+  }
+  expect(read).toHaveBeenCalledTimes(expected);
+});
+
+test("a file that is gone or cannot be fetched is not known to be damaged", async () => {
+  const { files } = new ArchiveFixture().log;
+  const smallest = new SmallestFiles([fileOf(100)]);
+  expect(await smallest.findDamaged(files)).toEqual([]);
+  using _ = spyOn(files, "read").mockRejectedValue(new ObjectStoreError("denied"));
+  expect(await smallest.findDamaged(files)).toEqual([]);
+});
