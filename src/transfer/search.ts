@@ -1,13 +1,26 @@
 /** Finds a text in keys or values. */
+import { equalBytes, utf8, utf8Text } from "../base/bytes.ts";
 
 /** Maximum length of the text in bytes. */
 export const SEARCH_BYTES_MAX = 1024;
 
+type Matcher = (bytes: Uint8Array) => boolean;
+
 /**
- * Returns a function that tests whether bytes contain the text, which must not be empty. It uses the algorithm of
- * Knuth, Morris and Pratt, so its time is linear for any input. `ignoresCase` only affects ASCII letters.
+ * Returns a function that tests whether bytes contain the text, which must not be empty. If the text is not valid
+ * UTF-8, `ignoresCase` only affects ASCII letters.
  */
-export function matcherOf(text: Uint8Array, ignoresCase: boolean): (bytes: Uint8Array) => boolean {
+export function matcherOf(text: Uint8Array, ignoresCase: boolean): Matcher {
+  const isUnicode = text.some((byte) => byte >= 0x80) && equalBytes(utf8(utf8Text(text)), text);
+  if (!ignoresCase || !isUnicode) return byteMatcherOf(text, ignoresCase);
+  // Unlike lower case, upper case does not depend on a letter's position in its word.
+  const upperCase = (bytes: Uint8Array): Uint8Array => utf8(utf8Text(bytes).toUpperCase());
+  const matches = byteMatcherOf(upperCase(text), false);
+  return (bytes) => matches(upperCase(bytes));
+}
+
+/** Uses the algorithm of Knuth, Morris and Pratt, so its time is linear for any input. Only ASCII has a case here. */
+function byteMatcherOf(text: Uint8Array, ignoresCase: boolean): Matcher {
   const folded = Uint8Array.from({ length: 256 }, (_, byte) =>
     ignoresCase && byte >= 0x41 && byte <= 0x5a ? byte + 0x20 : byte,
   );

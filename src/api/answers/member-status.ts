@@ -128,6 +128,9 @@ export const memberStatus = z.strictObject({
   isRoot: z
     .boolean()
     .check(z.describe("True if the user has the root role or if authentication is disabled.")),
+  isLoadHidden: z
+    .optional(z.boolean())
+    .check(z.describe("Present if /debug/top rejects this caller, who is remote and anonymous.")),
   permissions: z
     .optional(z.array(permission))
     .check(

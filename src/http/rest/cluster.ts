@@ -34,7 +34,8 @@ export const statusOperation = operation({
   result: memberStatus,
   async run(call) {
     const status = call.member.readStatus(call.caller);
-    const permissions = status.isCatchingUp ? undefined : ownPermissions(call);
+    const permissions =
+      status.isCatchingUp || status.user === null ? undefined : ownPermissions(call);
     return jsonAnswer({ ...status, permissions });
   },
 });

@@ -18,20 +18,22 @@ export function isCutOff({ member, transport }: Pick<EdgeParts, "member" | "tran
 
 export function readMemberStatus(
   { member, config, transport }: EdgeParts,
-  { context }: TopCaller,
+  { context, isTrusted }: TopCaller,
 ): MemberStatus {
   const { access, api, state, memberId } = member;
   const members = state.membership.members();
   const voters = members.filter(({ isLearner }) => !isLearner);
   const isConnected = ({ id }: Member): boolean =>
     id === memberId || !Number.isNaN(transport.activeSinceMs(id));
-  const user = access.isOn() ? access.userName(context) || null : null;
+  const caller = access.isOn() ? access.userName(context) : "";
+  // A client certificate may have a name that is no user's.
+  const user = state.auth.user(caller)?.name ?? null;
   // Like MemberList, the addresses of members require a login, which outdated access rules cannot verify.
   const { isReady, isOutdated, awaitsRestore } = member.condition();
   // A member that is still joining has not received those rules yet.
   const lacksRules =
     isOutdated || (!isReady && !state.membership.member(memberId)?.clientUrls.length);
-  const isAnonymous = lacksRules || (access.isOn() && user === null);
+  const isAnonymous = lacksRules || (access.isOn() && caller === "");
   const isRoot = !lacksRules && (!access.isOn() || access.refuse(context, "root") === null);
   const listed = isAnonymous ? [] : members;
   const alarms = state.alarms.list().map(({ type }) => ALARM_NAMES.get(type) ?? String(type));
@@ -55,6 +57,7 @@ export function readMemberStatus(
     witness: witnessOf(member, isRoot) ?? undefined,
     user,
     isRoot,
+    isLoadHidden: !(access.isOn() || isTrusted || config["enable-pprof"]) || undefined,
     peerProblems: isAnonymous ? [] : peerProblemsOf({ member, config, transport }),
     endpoint: listed.find(({ id }) => id === memberId)?.clientUrls[0],
     otherMembers: listed
