@@ -1,5 +1,6 @@
 /** Draws the frame around all views. */
-import { type Child, ErrorBoundary, useEffect, useState } from "hono/jsx/dom";
+import { type Child, ErrorBoundary, useEffect } from "hono/jsx/dom";
+import type { MemberStatus } from "../../api/answers/index.ts";
 import { Access } from "./access/access.tsx";
 import { Archive } from "./archive/archive.tsx";
 import { ContextBar } from "./context-bar.tsx";
@@ -10,17 +11,16 @@ import { Load } from "./load/load.tsx";
 import { Login } from "./login.tsx";
 import { OutageBanner } from "./outage-banner.tsx";
 import { Overview } from "./overview/overview.tsx";
-import { Confirmation, Dialog } from "./parts/dialog.tsx";
+import { Dialog } from "./parts/dialog.tsx";
 import { Logo } from "./parts/icon.tsx";
 import { ProblemNote, Waiting } from "./parts/states.tsx";
 import { addressOf, useAddress } from "./state/address.ts";
-import { useDrafts } from "./state/drafts.ts";
 import { displayedName } from "./state/key-name.ts";
 import { type May, ownStart, useMay } from "./state/permissions.ts";
-import { logOut, setRenewing, useSession } from "./state/session.ts";
+import { setRenewing, useSession } from "./state/session.ts";
 import { useConnection } from "./state/status.ts";
-import { countOf } from "./text/format.ts";
 import { JobDialog } from "./transfer/job-dialog.tsx";
+import { User } from "./user.tsx";
 
 interface View {
   readonly path: string;
@@ -30,12 +30,13 @@ interface View {
 }
 
 const isRoot = (may: May): boolean => may("administer");
+const seesLoad = (may: May): boolean => may("monitor");
 const readsKeys = (may: May): boolean => may("browse");
 
 const VIEWS: readonly View[] = [
   { path: "", name: "Overview", show: () => <Overview /> },
   { path: "keys", name: "Keys", show: () => <Keys /> },
-  { path: "load", name: "Load", show: () => <Load />, isAllowed: isRoot },
+  { path: "load", name: "Load", show: () => <Load />, isAllowed: seesLoad },
   { path: "leases", name: "Leases", show: () => <Leases />, isAllowed: readsKeys },
   { path: "access", name: "Access", show: () => <Access />, isAllowed: isRoot },
   { path: "archive", name: "Archive", show: () => <Archive />, isAllowed: readsKeys },
@@ -97,8 +98,14 @@ export function App() {
   );
 }
 
+function requirementOf({ isAllowed }: View, status: MemberStatus | undefined): string {
+  if (status?.isLoadHidden) return "authentication, or a browser on the member's machine";
+  if (status?.user === null) return "a login";
+  return isAllowed === readsKeys ? "permission to read keys" : "the root role";
+}
+
 function Content({ view }: { readonly view: View | undefined }) {
-  const { state } = useConnection();
+  const { status, state } = useConnection();
   const may = useMay();
   if (view === undefined) {
     return (
@@ -118,8 +125,8 @@ function Content({ view }: { readonly view: View | undefined }) {
   if (view.isAllowed?.(may) === false) {
     return (
       <p class="page empty">
-        This view requires {view.isAllowed === isRoot ? "the root role" : "permission to read keys"}
-        . <a href={addressOf("keys")}>Go to your keys</a>
+        This view requires {requirementOf(view, status)}.{" "}
+        <a href={addressOf("keys")}>Go to your keys</a>
       </p>
     );
   }
@@ -127,33 +134,4 @@ function Content({ view }: { readonly view: View | undefined }) {
     <ProblemNote text={`This view failed to render: ${error.message}`} />
   );
   return <ErrorBoundary fallbackRender={explain}>{view.show()}</ErrorBoundary>;
-}
-
-function User() {
-  const { login } = useSession();
-  const { status } = useConnection();
-  const drafts = useDrafts();
-  const [isConfirming, setIsConfirming] = useState(false);
-  // A user with a client certificate cannot log out.
-  if (login === null) return status?.user ? <span class="user">{status.user}</span> : null;
-  const onClick = () => (drafts.length > 0 ? setIsConfirming(true) : logOut());
-  return (
-    <div class="user">
-      {login.user}{" "}
-      <button type="button" class="quiet" onClick={onClick}>
-        Log out
-      </button>
-      {isConfirming && (
-        <Confirmation
-          title="Log out"
-          action="Discard and log out"
-          onConfirm={logOut}
-          onClose={() => setIsConfirming(false)}
-        >
-          Logging out discards {countOf(drafts.length, "unsaved draft")}, and any in your other
-          tabs.
-        </Confirmation>
-      )}
-    </div>
-  );
 }

@@ -3,7 +3,8 @@ import { useAction } from "./parts/action.ts";
 import { useElementEffect } from "./parts/element-effect.ts";
 import { ProblemNote } from "./parts/states.tsx";
 import { hasDrafts } from "./state/drafts.ts";
-import { send } from "./state/requests.ts";
+import { interruptedWork } from "./state/open-work.ts";
+import { sendWithTimeout } from "./state/requests.ts";
 import { keepLogin, useSession } from "./state/session.ts";
 import { useOutage } from "./state/status.ts";
 
@@ -15,7 +16,7 @@ export function Login() {
     const given = new FormData(form.current!);
     const [name, password] = [String(given.get("name")), String(given.get("password"))];
     const body = JSON.stringify({ name, password });
-    const answer = await send("/v3/auth/authenticate", { method: "POST", body });
+    const answer = await sendWithTimeout("/v3/auth/authenticate", { method: "POST", body });
     keepLogin(name, (await answer.json()).token);
   });
   // The reason for a failure during an outage does not outlast it.
@@ -36,6 +37,12 @@ export function Login() {
         <>
           <h1>Log in</h1>
           <p>Authentication is enabled. The console shows what your roles permit.</p>
+          {interruptedWork !== undefined && (
+            <p class="caution" role="status">
+              A logout has interrupted the work of this tab: at least {interruptedWork}. No key is
+              lost. To finish, log in and run it again.
+            </p>
+          )}
         </>
       ) : (
         <p role="alert">

@@ -61,6 +61,27 @@ describeInBrowser("the console on a compacted store", (browser) => {
     expect(await read("old/key")).toBe("kept");
   });
 
+  test("a time before the compaction offers the oldest revision, and only listed keys are restored", async () => {
+    for (const key of ["lost/a", "lost/b"]) await put(key, "kept");
+    await compact();
+    await fetch(`${member.url}/kv/lost/?prefix`, { method: "DELETE" });
+    await using tab = await openTab(browser(), member.url);
+    const { page, press, see } = tab;
+    tab.allow(410);
+    await tab.open("/keys?prefix=lost/");
+    await tab.follow("Look for deleted keys");
+    await press("Show changes");
+    await see("The oldest revision that is left");
+    await tab.checkView("too-early");
+    await page.getByRole("link", { name: "Show changes since revision" }).click();
+    await see("Restore 2 keys");
+    await page.goto(`${page.url()}&changes=lost/b`);
+    await press("Restore 1 key");
+    await press("Restore");
+    await see("1 key restored in");
+    expect(await read("lost/?list")).toBe("lost/b\n");
+  });
+
   test("a list of changes counts what it overwrites, and explains a compaction", async () => {
     const revision = await put("list/a", "1");
     await put("list/a", "2");

@@ -86,8 +86,6 @@ describeInBrowser("the console's restore page", (browser) => {
     await send(member.endpoint, "PUT", "/kv/b", "2");
     await tab.open("/archive");
     await shown("ctl restore --at 5");
-    // During a rolling upgrade, a load balancer may pass the request to a member that lists no ranges.
-    for (const timeline of json.timelines) delete timeline.ranges;
     await tab.open("/keys?prefix=&revision=2");
     await shown("ctl undelete");
     await tab.open("/archive");

@@ -74,6 +74,8 @@ describeInBrowser("the console's users", (browser) => {
     await second.page.locator("textarea:focus").fill("unsaved");
     await away.page.goto("about:blank");
     await first.press("Log out");
+    await first.see("Logging out discards 1 unsaved draft");
+    await first.press("Discard and log out");
     await first.logIn("tom", "word");
     await first.see("Your keys");
     await away.page.goBack();
@@ -84,6 +86,71 @@ describeInBrowser("the console's users", (browser) => {
     }
     await other.page.reload();
     await other.see("Your keys");
+  });
+
+  test("a logout asks about a move in another tab, which then reports how far it got", async () => {
+    const token = await tokenOfRoot(member.url);
+    await call(member.url, "kv/put", { key: btoa("team/from/a") }, token);
+    await using context = await browser().newContext();
+    const first = await openAs("tom", "", context);
+    const second = await openAs("tom", "/keys?prefix=team/from/", context);
+    await second.press("Move …");
+    await second.page.getByLabel("Destination").fill("");
+    await second.press("Preview");
+    await second.see("the destination is empty");
+    await second.page.getByLabel("Destination").fill("team/to/");
+    await second.press("Preview");
+    await second.see("Move 1 key");
+    // The transaction never gets a response.
+    await second.page.route("**/txn*", () => {});
+    await second.press("Move 1 key");
+    await second.see("Keep this tab open");
+    await first.page.waitForFunction(() => JSON.stringify(localStorage).includes("moved"));
+    await first.press("Log out");
+    await first.see("stops a running job (0 of 1 key moved)");
+    await first.checkView("logout-question");
+    await first.press("Discard and log out");
+    await second.see("at least 0 of 1 key moved");
+    await second.checkView("logout-report");
+    const left = await second.page.evaluate(() => JSON.stringify([sessionStorage, localStorage]));
+    expect(left).not.toMatch(/team|tom/);
+  });
+
+  test("an edit survives a revoked role and then the end of the token", async () => {
+    const token = await tokenOfRoot(member.url);
+    await using tab = await openAs("tom", "/keys?prefix=team/twice&new");
+    const { page, see } = tab;
+    tab.allow(403);
+    await page.locator("input[name=name]:focus").press("Enter");
+    await page.locator("textarea:focus").fill("kept");
+    await call(member.url, "auth/user/revoke", { name: "tom", role: "team" }, token);
+    await see("You cannot save this now.");
+    await endTokens(member.url, "tom", "word");
+    await call(member.url, "auth/user/grant", { user: "tom", role: "team" }, token);
+    await see("Your session has ended.");
+    await page.getByText("You cannot save this now.").waitFor({ state: "detached" });
+    await tab.checkView("role-and-token");
+    await tab.logIn("tom", "word");
+    await page.locator(".login").waitFor({ state: "detached" });
+    await tab.press("Save");
+    await page.locator(".value").waitFor();
+    expect(await read("team/twice")).toMatchObject({ value: "kept", version: 1 });
+  });
+
+  test("a draft does not pass to another user when authentication is disabled and enabled", async () => {
+    await using tab = await openAs("tom", "/keys?key=team/notes&edit");
+    const { page } = tab;
+    tab.allow(400, 403);
+    await page.locator("textarea:focus").fill("unsaved");
+    await call(member.url, "auth/disable", {}, await tokenOfRoot(member.url));
+    await page.getByText("Log out").waitFor({ state: "detached" });
+    await call(member.url, "auth/enable", {});
+    await tab.logIn("ann", "word");
+    await tab.see("Your keys");
+    const left = await page.evaluate(
+      () => document.body.textContent + JSON.stringify(sessionStorage),
+    );
+    expect(left).not.toContain("unsaved");
   });
 
   test("the login page shows no draft, and the same user gets it back", async () => {
@@ -212,6 +279,7 @@ describeInBrowser("the console's users", (browser) => {
     };
     await see("read and write keys under team/");
     await see("write keys under inbox/");
+    expect(await page.getByRole("link", { name: "inbox/" }).count()).toBe(0);
     await tab.checkView("tenant");
     expect(await offers("/keys")).toEqual(["Contents", "New key", "Import …"]);
     expect(await offers("/keys?prefix=team/")).toContain("Watch live");
@@ -226,6 +294,7 @@ describeInBrowser("the console's users", (browser) => {
     await press("Save");
     await page.locator(".value", { hasText: "new" }).waitFor();
     expect(await read("team/shared")).toMatchObject({ value: "new", lease: "77" });
+    expect(await page.getByRole("link", { name: "77", exact: true }).count()).toBe(0);
     await tab.open("/keys?prefix=inbox/&new");
     await page.locator("input[name=name]:focus").fill("inbox/C:\\x64");
     await see("The key will be named inbox/C:d,");

@@ -7,7 +7,7 @@ import { looksSensitive } from "../../../src/console/page/text/sensitive.ts";
 import { repositoryDirectory } from "../../support/reference.ts";
 
 test("the manual lists what keeps a draft in memory, and names a credential that is stored", () => {
-  const page = readFileSync(join(repositoryDirectory, "docs/guides/tools.md"), "utf8");
+  const page = readFileSync(join(repositoryDirectory, "docs/reference/console.md"), "utf8");
   const [words, names, stored] = /one of these words(.*?)\(also.*?So does(.*?)Any other(.*?)\n/s
     .exec(page)
     .slice(1)

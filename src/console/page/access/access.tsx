@@ -27,19 +27,25 @@ export function Access() {
     <div class="page">
       <div class="bar">
         <h1>Users and roles</h1>
-        <Filter label="Who can reach this key?" value={key} onChange={(key) => refine({ key })} />
+        <Filter
+          label="Who can reach this key?"
+          value={key}
+          onChange={(key) => refine({ key, "users-from": undefined, "roles-from": undefined })}
+        />
       </div>
-      {key !== "" && (
+      {key !== "" && access.data !== undefined && (
         <p role="status">
-          These users and roles can reach {isPrefix ? "at least one key under" : "the key"}{" "}
-          <NameText name={key} />.
+          {access.data.isEnabled ? "These users and roles" : "Anyone"} can reach{" "}
+          {isPrefix ? "at least one key under" : "the key"} <NameText name={key} />.
         </p>
       )}
       <Shown of={access} name="users and roles">
         {(state) => (
           <State
-            state={key === "" ? state : reaching(state, spanOfName(key, isPrefix))}
-            isNarrowed={key !== ""}
+            state={
+              key === "" || !state.isEnabled ? state : reaching(state, spanOfName(key, isPrefix))
+            }
+            isNarrowed={key !== "" && state.isEnabled}
           />
         )}
       </Shown>

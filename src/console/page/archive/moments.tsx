@@ -11,7 +11,7 @@ import { revisionAt } from "../state/past.ts";
 import { isReadOnly, ownPrefixes, useMay } from "../state/permissions.ts";
 import { Problem } from "../state/requests.ts";
 import { useConnection } from "../state/status.ts";
-import { commandTime } from "../text/format.ts";
+import { commandTime, exactTime } from "../text/format.ts";
 
 const SPANS = [
   [600, "10 minutes ago"],
@@ -21,20 +21,28 @@ const SPANS = [
 ] as const;
 
 /** Error for a time before the first write that the cluster has dated, as after a restore. */
-const UNDATED = /timestamps are only available since/;
+const UNDATED = /timestamps are only available since ([^;]+)/;
+
+/** A time that the cluster's history does not have. */
+interface Missing {
+  readonly prefix: KeyName;
+  readonly at: string;
+  /** Earliest time that has a timestamp, if that was the reason. */
+  readonly datedFrom: string | undefined;
+}
 
 export function Moments() {
   const form = useRef<HTMLFormElement>(null);
   const { status } = useConnection();
   const { prefix: initial = ownPrefixes(status)[0] ?? "" } = useAddress().fields;
   const [text, setText] = useState(inputOfName(initial));
-  const [missing, setMissing] = useState<{ prefix: KeyName; at: string } | null>(null);
+  const [missing, setMissing] = useState<Missing | null>(null);
   const prefix = nameOfInput(text);
   const mayRead = useMay()("read", prefix, true);
-  const { isBusy, problem, run } = useAction(async () => {
+  const { isBusy, problem, run } = useAction(async (offered?: string) => {
     setMissing(null);
     const given = new FormData(form.current!);
-    const [time, seconds] = [String(given.get("time")), Number(given.get("span"))];
+    const [time, seconds] = [offered ?? String(given.get("time")), Number(given.get("span"))];
     const chosen = String(given.get("revision"));
     if (chosen !== "") return goTo(prefixAddress(prefix, { revision: chosen }));
     const date = new Date(time || Date.now() - seconds * 1000);
@@ -43,9 +51,9 @@ export function Moments() {
       const revision = await revisionAt(prefix, time ? commandTime(date) : `${seconds}s`);
       goTo(prefixAddress(prefix, { revision: String(revision) }));
     } catch (error) {
-      if (!(error instanceof Problem && (error.isCompacted || UNDATED.test(error.message))))
-        throw error;
-      setMissing({ prefix, at: commandTime(date) });
+      const datedFrom = UNDATED.exec((error as Error).message)?.[1];
+      if (!(error instanceof Problem && (error.isCompacted || datedFrom))) throw error;
+      setMissing({ prefix, at: commandTime(date), datedFrom });
     }
   });
   const submit = (event: Event) => {
@@ -95,7 +103,16 @@ export function Moments() {
         </button>
       </form>
       {!mayRead && <p class="note">Enter a prefix whose keys you may all read.</p>}
-      {missing !== null && <Compacted {...missing} />}
+      {missing?.datedFrom !== undefined && (
+        <p>
+          The earliest time that the cluster can look up is {exactTime(new Date(missing.datedFrom))}
+          .{" "}
+          <button type="button" class="quiet" onClick={() => run(missing.datedFrom)}>
+            Show changes since then
+          </button>
+        </p>
+      )}
+      {missing !== null && <Compacted prefix={missing.prefix} at={missing.at} />}
       {problem !== "" && <ProblemNote text={problem} />}
     </section>
   );

@@ -30,6 +30,7 @@ export function KeyDeletion({ name, onClose }: DeletionProps) {
     <WriteDialog
       title="Delete a key"
       action="Delete"
+      isDeletion
       read={() => readValue(name, {})}
       write={async (seen) => goTo(keyAddress(name, { revision: `${await deleteKey(name, seen)}` }))}
       onClose={onClose}
@@ -67,6 +68,7 @@ export function PrefixDeletion({ name: prefix, onClose }: DeletionProps) {
     <WriteDialog
       title="Delete all keys under a prefix"
       action="Delete"
+      isDeletion
       read={read}
       write={async ({ revision }) =>
         goTo(prefixAddress(prefix, { revision: `${await deletePrefix(prefix, revision)}` }))
@@ -87,7 +89,7 @@ export function PrefixDeletion({ name: prefix, onClose }: DeletionProps) {
                 {isPrefix && countOf(count!, "key")}
               </li>
             ))}
-            {entries.length > SHOWN_MAX && <li>and more</li>}
+            {(entries.length > SHOWN_MAX || next !== undefined) && <li>and more</li>}
           </ul>
           {locks.length > 0 && (
             <p class="caution">

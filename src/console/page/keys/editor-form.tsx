@@ -129,6 +129,11 @@ export function EditorForm({ name, initial, back }: EditorFormProps) {
   const onKeyDown = (event: KeyboardEvent) => {
     if (isDiscarding) return;
     if (event.key === "Enter" && (event.ctrlKey || event.metaKey)) submit(event);
+    else if (event.key === "Enter" && event.target === field("name") && !event.isComposing) {
+      // The browser would submit the form before the value has been typed.
+      event.preventDefault();
+      field("text")!.focus();
+    }
     if (event.key === "Escape" && !isModified(draft)) goTo(back);
   };
   const reformat = (format: (text: string) => string) => {

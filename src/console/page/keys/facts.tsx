@@ -1,7 +1,10 @@
-import type { DecodedValue } from "../../../api/answers/index.ts";
+import type { DecodedValue, LeaseOverview } from "../../../api/answers/index.ts";
 import { keyAddress } from "../parts/key-link.tsx";
 import { addressOf } from "../state/address.ts";
 import type { KeyName } from "../state/key-name.ts";
+import { useMay } from "../state/permissions.ts";
+import { getJson } from "../state/requests.ts";
+import { useData } from "../state/use-data.ts";
 import { countText, exactTime, expiryText } from "../text/format.ts";
 import { KeySize } from "./key-size.tsx";
 
@@ -26,12 +29,23 @@ export function Facts({ name, value, isPast }: FactsProps) {
           {isPast ? `had the deadline ${exactTime(new Date(expiresAt))}` : expiryText(value)}
         </span>
       )}
-      {lease !== undefined && (
-        <span>
-          attached to lease <a href={addressOf("leases", { lease })}>{lease}</a>
-        </span>
-      )}
+      {lease !== undefined && <Lease id={lease} />}
       {isPast && <a href={keyAddress(name)}>Show latest</a>}
     </p>
+  );
+}
+
+/** Opening a lease requires permission to read all of its keys, so only a lease that the member lists is a link. */
+function Lease({ id }: { readonly id: string }) {
+  const readsAll = useMay()("read");
+  const isListed = async (signal: AbortSignal) => {
+    const { leases } = await getJson<LeaseOverview>(`/leases?find=${id}`, signal);
+    return leases.some((lease) => lease.id === id);
+  };
+  const { data } = useData(`${id} ${readsAll}`, async (signal) => readsAll || isListed(signal));
+  return (
+    <span>
+      attached to lease {data ? <a href={addressOf("leases", { lease: id })}>{id}</a> : id}
+    </span>
   );
 }

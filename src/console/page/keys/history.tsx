@@ -7,7 +7,7 @@ import { PagedList } from "../parts/paged-list.tsx";
 import type { KeyName } from "../state/key-name.ts";
 import type { Revision } from "../state/keys.ts";
 import { getJson } from "../state/requests.ts";
-import { usePages } from "../state/use-pages.ts";
+import { cursorIn, usePages } from "../state/use-pages.ts";
 import { useWrites } from "../state/writes.ts";
 import { countText } from "../text/format.ts";
 import { KeySize } from "./key-size.tsx";
@@ -24,13 +24,10 @@ interface TimeLineProps {
 }
 
 export function TimeLine({ name, shown, since }: TimeLineProps) {
-  // The additional entry is the one that the last change has replaced.
-  const path = `/kv/${name}?history&decode&limit=${PAGE_ENTRIES + 1}`;
+  const path = `/kv/${name}?history&decode&limit=${PAGE_ENTRIES}`;
   const read = async (revision: string | undefined, signal: AbortSignal) => {
     const page = await getJson<History>(revision ? `${path}&revision=${revision}` : path, signal);
-    const { length, [PAGE_ENTRIES]: following } = page.entries;
-    const size = Math.min(length, PAGE_ENTRIES);
-    return { ...page, size, next: following && `${page.entries[size - 1]!.revision - 1}` };
+    return { ...page, size: page.entries.length, next: cursorIn(page.next, "revision") };
   };
   const version = `${shown} ${useWrites()}`;
   const pages = usePages(path, read, { everyMs: EVERY_MS, version, field: "history" });
@@ -57,7 +54,7 @@ function Revisions({ name, shown, since, page }: TimeLineProps & { readonly page
   return (
     <>
       <ol class="time-line">
-        {entries.slice(0, PAGE_ENTRIES).map((entry, index) => (
+        {entries.map((entry, index) => (
           <li
             key={entry.revision}
             class={entry.revision === since ? "since" : ""}
@@ -66,7 +63,7 @@ function Revisions({ name, shown, since, page }: TimeLineProps & { readonly page
             <Entry
               name={name}
               entry={entry}
-              before={entries[index + 1]}
+              before={previousValueAt(page, index)}
               compared={since === null || since === entry.revision ? null : shown}
             />
           </li>
@@ -79,10 +76,20 @@ function Revisions({ name, shown, since, page }: TimeLineProps & { readonly page
   );
 }
 
+/** Returns a revision at which the key had the last value before an entry, even if it was deleted in between. */
+function previousValueAt({ entries, next }: History, index: number): number | undefined {
+  const listed = entries.slice(index + 1).find(({ type }) => type === "put");
+  if (listed !== undefined || next === undefined) return listed?.revision;
+  // The value is on the next page. The key existed just before the last entry, unless that entry created it.
+  const { type, version, revision } = entries.at(-1)!;
+  return type === "put" && version === 1 ? undefined : revision - 1;
+}
+
 interface EntryProps {
   readonly name: KeyName;
   readonly entry: Revision;
-  readonly before: Revision | undefined;
+  /** Revision at which the previous value can be read. */
+  readonly before: number | undefined;
   /** Revision that the user compares with others. */
   readonly compared: number | null;
 }
@@ -90,7 +97,7 @@ interface EntryProps {
 function Entry({ name, entry, before, compared }: EntryProps) {
   const { revision, time, type, version, bytes, writer } = entry;
   const what = type === "delete" ? "deleted" : version === 1 ? "created" : "changed";
-  const isChange = type === "put" && before?.type === "put";
+  const isChange = type === "put" && before !== undefined;
   const difference = (shown: number, since: number) =>
     keyAddress(name, { revision: String(shown), since: String(since) });
   return (
@@ -111,7 +118,7 @@ function Entry({ name, entry, before, compared }: EntryProps) {
       {type === "put" && compared !== null && revision < compared ? (
         <a href={difference(compared, revision)}>Compare from here</a>
       ) : (
-        isChange && <a href={difference(revision, before.revision)}>Show changes</a>
+        isChange && <a href={difference(revision, before)}>Show changes</a>
       )}
     </>
   );

@@ -164,7 +164,9 @@ function Comparison({ name, before, after }: ComparisonProps) {
         <a href={keyAddress(name, { revision: String(after.revision) })}>Show the value</a>
       </p>
       {(before.isPart || after.isPart) && (
-        <p class="note">Only the beginning is compared, because the value is long.</p>
+        <p class="caution">
+          Only the beginning is compared, because the value is very long. The rest may differ too.
+        </p>
       )}
       {before.bytes !== after.bytes && (
         <p class="note">

@@ -2,10 +2,11 @@ import { keyAddress, NameText } from "../parts/key-link.tsx";
 import { PagedList } from "../parts/paged-list.tsx";
 import { Tabs } from "../parts/tabs.tsx";
 import { addressOf, type Fields } from "../state/address.ts";
-import { type KeyName, queryField, textOfName } from "../state/key-name.ts";
-import { send } from "../state/requests.ts";
+import { type KeyName, nameOfJson, queryField, textOfName } from "../state/key-name.ts";
+import type { Names } from "../state/keys.ts";
+import { getJson } from "../state/requests.ts";
 import { goToSearch, searchPath } from "../state/search.ts";
-import { usePages } from "../state/use-pages.ts";
+import { cursorIn, usePages } from "../state/use-pages.ts";
 import { useWrites } from "../state/writes.ts";
 import { exactTime } from "../text/format.ts";
 import { walkItems } from "./walk-items.ts";
@@ -23,13 +24,11 @@ interface MatchesProps {
 export function Matches({ search, selected }: MatchesProps) {
   const find = search.find!;
   const part = search.in === "values" ? "value" : "name";
-  // The additional match shows whether another page follows.
-  const path = searchPath(search, MATCHES_MAX + 1);
+  const path = searchPath(search, MATCHES_MAX);
   const read = async (after: string | undefined, signal: AbortSignal) => {
-    const text = await (await send(path + queryField("after", after), { signal })).text();
-    const all = text.split("\n").filter((name) => name !== "");
-    const found = all.slice(0, MATCHES_MAX);
-    return { found, size: found.length, next: all.length > MATCHES_MAX ? found.at(-1) : undefined };
+    const { entries, next } = await getJson<Names>(path + queryField("after", after), signal);
+    const found = entries.map(({ key }) => nameOfJson(key));
+    return { found, size: found.length, next: cursorIn(next, "after") };
   };
   // A search in values reads every value, so it shows its age instead of being repeated.
   const everyMs = part === "value" ? 0 : EVERY_MS;

@@ -2,9 +2,10 @@
 import { useState } from "hono/jsx/dom";
 import { Compacted } from "../parts/compacted.tsx";
 import { keyAddress, NameText } from "../parts/key-link.tsx";
-import { List } from "../parts/paged-list.tsx";
+import { List, matchingRows } from "../parts/paged-list.tsx";
 import { Shown } from "../parts/states.tsx";
 import type { Column } from "../parts/table.tsx";
+import { useAddress } from "../state/address.ts";
 import { type KeyName, textOfName } from "../state/key-name.ts";
 import { type ChangeSince, changesSince } from "../state/past.ts";
 import { useMay } from "../state/permissions.ts";
@@ -22,6 +23,7 @@ export function Past({ prefix, revision }: PastProps) {
   const read = (signal: AbortSignal) =>
     changesSince(prefix, revision, signal).then((changes) => ({ revision, changes }));
   const past = useData(`${revision}`, read, 0, useWrites());
+  const find = useAddress().fields.changes;
   if (past.problem?.isCompacted) return <Compacted prefix={prefix} at={revision} />;
   return (
     <Shown of={past} name="the changes">
@@ -39,19 +41,27 @@ export function Past({ prefix, revision }: PastProps) {
               cluster's first write leads here.
             </p>
           )}
-          <WayBack prefix={prefix} changes={changes} revision={revision} />
+          <WayBack
+            prefix={prefix}
+            changes={matchingRows(changes, searchedText, find)}
+            revision={revision}
+          />
           <List
             noun="key"
             field="changes"
             rows={changes}
             columns={columnsOf({ prefix, revision })}
-            textOf={({ kind, name }) => `${kind} ${textOfName(name)}`}
+            textOf={searchedText}
             empty=""
           />
         </>
       )}
     </Shown>
   );
+}
+
+function searchedText({ kind, name }: ChangeSince): string {
+  return `${kind} ${textOfName(name)}`;
 }
 
 function columnsOf({ prefix, revision }: PastProps): Column<ChangeSince>[] {

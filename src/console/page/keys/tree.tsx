@@ -37,7 +37,13 @@ function Branch(props: BranchProps) {
   const { data, problem, position } = useTree(prefix);
   const separators = useSeparators();
   // A tree may have no elements with another role.
-  if (data === undefined && problem !== undefined) return <p class="empty">{problem.message}</p>;
+  if (data === undefined && problem !== undefined) {
+    return (
+      <div class="empty" role="treeitem" aria-level={level} tabIndex={-1}>
+        {problem.message}
+      </div>
+    );
+  }
   if (data === undefined) return <p class="waiting">Loading keys …</p>;
   const { entries } = data;
   const { previousLabel, showPrevious, showNext } = position;
@@ -61,7 +67,7 @@ function Branch(props: BranchProps) {
       {entries.map((entry) => (
         <Item key={entry.name} {...props} entry={entry} isOnly={entries.length === 1} />
       ))}
-      {far !== null && <Item key={far.name} {...props} entry={far} isOnly={false} />}
+      {far !== null && <FarItem key={far.name} {...props} entry={far} isOnly={false} />}
       {step("Next", showNext)}
     </>
   );
@@ -86,6 +92,14 @@ interface ItemProps extends BranchProps {
   readonly entry: TreeEntry;
   /** True if there is nothing beside it, so that it is open at first. */
   readonly isOnly: boolean;
+}
+
+/** Shows an entry from another page, if it exists. The address may name any key. */
+function FarItem(props: ItemProps) {
+  const { name, isPrefix } = props.entry;
+  const first = useTree(name).data?.entries[0];
+  const exists = isPrefix ? first !== undefined : first?.name === name && first.isKey;
+  return exists ? <Item {...props} /> : null;
 }
 
 function Item({ entry, isOnly, ...branch }: ItemProps) {

@@ -13,7 +13,7 @@ import { isSecretName } from "./value-of.ts";
 export const FEED_ROWS_MAX = 5000;
 const BEGIN_CHARACTERS = 120;
 const AWAY = "The watch resumes automatically from the last change it received.";
-const DISPLACED = `Over plain HTTP, a browser has connections for ${WATCHES_MAX} watches, and newer tabs use them.`;
+const DISPLACED = `Without HTTP/2, a browser has connections for ${WATCHES_MAX} watches, and newer tabs use them.`;
 
 export interface FeedRow {
   readonly time: number;

@@ -53,11 +53,10 @@ export async function readComparison(
   wanted: string | undefined,
   signal: AbortSignal,
 ): Promise<[before: DecodedValue, after: DecodedValue]> {
+  const readOne = (revision: string | undefined, form: string | undefined) =>
+    readValue(name, { revision, form, isWhole: true, isCompared: true }, signal);
   const read = (form: string | undefined) =>
-    Promise.all([
-      readValue(name, { revision: revisions[0], form, isCompared: true }, signal),
-      readValue(name, { revision: revisions[1], form, isCompared: true }, signal),
-    ]);
+    Promise.all([readOne(revisions[0], form), readOne(revisions[1], form)]);
   const [before, after] = await read(undefined);
   const forms = after.types.filter((form) => before.types.includes(form));
   const form = forms.find((each) => each === wanted) ?? forms[0];

@@ -23,7 +23,7 @@ export function Space({ space, growthSeconds = 0, unattributedBytes = 0, pageRow
   const sum = space.reduce((total, { bytes }) => total + bytes, unattributedBytes);
   const columns: Column<SpaceUse>[] = [
     { name: "Prefix", cell: ({ name }) => <Group name={name} /> },
-    { name: "Keys", isNumber: true, cell: ({ keys }) => countText(keys) },
+    { name: "Estimated keys", isNumber: true, cell: ({ keys }) => countText(keys) },
     {
       name: "Estimated size with history",
       isNumber: true,

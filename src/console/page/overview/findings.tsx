@@ -8,19 +8,21 @@ interface FindingsProps {
   readonly findings: readonly Finding[];
   /** Address of the archive, for which the remedies have a placeholder. */
   readonly archive: string | undefined;
-  /** Sentence above the list, which may be the beginning of the first finding. */
+  /** Sentence above the list, which may end with the beginning of the first finding. */
   readonly headline?: string;
 }
 
 export function Findings({ findings, archive, headline = "" }: FindingsProps) {
+  // The headline introduces a risk with some words of its own.
+  const repeated = headline.replace(/^.*? is a risk: /, "");
   return (
     <ul class="findings">
       {findings.map(({ severity, text, remedy }) => (
         <li key={text} class={severity}>
-          {text !== headline && (
+          {text !== repeated && (
             <p>
               <strong>{severity === "fault" ? "Problem" : "Warning"}</strong>{" "}
-              {text.replace(headline, "")}
+              {text.replace(repeated, "")}
             </p>
           )}
           <Remedy text={remedy} archive={archive} />

@@ -106,7 +106,7 @@ function Health({ cluster, isCurrent }: HealthProps) {
       </dl>
       <Members cluster={cluster} />
       <Curves load={cluster.load} />
-      <Largest />
+      {useMay()("monitor") && <Largest />}
       {certificates.length > 0 && (
         <List
           title="Certificates"

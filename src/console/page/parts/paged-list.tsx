@@ -14,11 +14,12 @@ const PAUSE_MS = 200;
 /** Returns a text such as "51–100 of 1,011 users". */
 export function positionText(position: Position, noun: string): string {
   const { skipped, size, total, showNext } = position;
-  const last = skipped + size;
+  // Items of earlier pages may be gone.
+  const last = Math.min(skipped + size, Math.max(size, total ?? Number.POSITIVE_INFINITY));
   const part =
     isOnlyPage(position) || size === 0
       ? countText(size)
-      : `${countText(skipped + 1)}–${countText(last)}`;
+      : `${countText(last - size + 1)}–${countText(last)}`;
   const atLeast = total === undefined && showNext !== null ? "more than " : "";
   return `${part} of ${atLeast}${countOf(total ?? last, noun)}`;
 }
@@ -112,6 +113,16 @@ interface ListProps<Row> {
   readonly field?: string;
 }
 
+/** Returns the rows that a `List` shows for a search. */
+export function matchingRows<Row>(
+  rows: readonly Row[],
+  textOf: (row: Row) => string,
+  find: KeyName | undefined,
+): readonly Row[] {
+  const wanted = find && textOfName(find).toLowerCase();
+  return wanted ? rows.filter((row) => textOf(row).toLowerCase().includes(wanted)) : rows;
+}
+
 /** Shows a list that the page has in full. It can be searched if it takes more than one page. */
 export function List<Row>({
   title,
@@ -127,8 +138,7 @@ export function List<Row>({
   const [findField, startField] = [field ?? noun, `${field ?? noun}-from`];
   const find = fields[findField];
   const start = Math.max(0, Number.parseInt(fields[startField] ?? "", 10) || 0);
-  const wanted = find && textOfName(find).toLowerCase();
-  const found = wanted ? rows.filter((row) => textOf(row).toLowerCase().includes(wanted)) : rows;
+  const found = matchingRows(rows, textOf, find);
   const skipped = start < found.length ? start : 0;
   const shown = found.slice(skipped, skipped + pageRows);
   const showFrom = (start: number) =>
@@ -155,7 +165,7 @@ export function List<Row>({
           />
         )}
       </div>
-      <Table rows={shown} columns={columns} empty={wanted ? "Nothing matches." : empty} />
+      <Table rows={shown} columns={columns} empty={find ? "Nothing matches." : empty} />
       <Pager position={position} noun={noun} />
     </section>
   );

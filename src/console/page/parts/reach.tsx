@@ -1,5 +1,6 @@
 import type { ShownPermission } from "../../../api/answers/index.ts";
 import { nameOfJson, textOfName } from "../state/key-name.ts";
+import { useMay } from "../state/permissions.ts";
 import { KeyLink, NameText } from "./key-link.tsx";
 
 /** Returns the bounds of a permission, for a search. */
@@ -15,13 +16,19 @@ export function accessText({ read, write }: Pick<ShownPermission, "read" | "writ
 export function Reach({ permission }: { readonly permission: ShownPermission }) {
   const { key, prefix, from, to } = permission;
   const access = accessText(permission);
+  const may = useMay();
   if (prefix === "") return <>{access} all keys</>;
   if (from === undefined) {
     const isPrefix = prefix !== undefined;
+    const name = nameOfJson(prefix ?? key!);
     return (
       <>
         {access} {isPrefix ? "keys under" : "the key"}{" "}
-        <KeyLink name={nameOfJson(prefix ?? key!)} isPrefix={isPrefix} />
+        {may("browse", name, isPrefix) ? (
+          <KeyLink name={name} isPrefix={isPrefix} />
+        ) : (
+          <NameText name={name} />
+        )}
       </>
     );
   }

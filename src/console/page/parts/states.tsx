@@ -40,9 +40,10 @@ export function FreshnessNote({ of }: { readonly of: Loaded<unknown> }) {
 }
 
 /** Repeats an outage inside a dialog, which covers the banner. */
-export function OutageNote() {
+export function OutageNote({ isDeletion }: { readonly isDeletion?: boolean | undefined }) {
   const outage = useOutage();
-  return outage === null ? null : <p class="caution">{outage.consequence}</p>;
+  if (outage === null || (isDeletion && outage.allowsDeletions)) return null;
+  return <p class="caution">{outage.consequence}</p>;
 }
 
 /** Marks keys that were not read through the leader, or that can no longer be refreshed. */

@@ -8,6 +8,7 @@ interface WriteDialogProps<Snapshot> {
   readonly title: string;
   /** Label of the button that confirms. */
   readonly action: string;
+  readonly isDeletion?: boolean;
   /** Reads what the dialog shows. It throws if the write is impossible. */
   readonly read: () => Promise<Snapshot>;
   /** Writes on the condition that the snapshot still holds, and otherwise throws a conflict. */
@@ -20,6 +21,7 @@ interface WriteDialogProps<Snapshot> {
 export function WriteDialog<Snapshot>({
   title,
   action,
+  isDeletion,
   read,
   write,
   onClose,
@@ -49,7 +51,7 @@ export function WriteDialog<Snapshot>({
     <Dialog title={title} isWide onClose={onClose}>
       {snapshot !== null && <div class="content">{children(snapshot)}</div>}
       {reading.isBusy && <Waiting for="the current state" />}
-      <OutageNote />
+      <OutageNote isDeletion={isDeletion} />
       {problem !== "" && <ProblemNote text={problem} />}
       <div class="actions">
         {(isOutdated || reading.problem !== "") && (

@@ -7,19 +7,26 @@ export type Range = Timeline["ranges"][number];
 
 export const ARCHIVE_EVERY_MS = 15_000;
 
-export async function readArchive(signal: AbortSignal): Promise<ArchiveOverview> {
-  const archive = await getJson<ArchiveOverview>("/archive", signal);
-  // During a rolling upgrade, the response may come from a member that reports only the oldest point.
-  for (const timeline of archive.timelines) {
-    timeline.ranges ??= timeline.oldest === null ? [] : [{ from: timeline.oldest, to: null }];
-  }
-  return archive;
+export function readArchive(signal: AbortSignal): Promise<ArchiveOverview> {
+  return getJson<ArchiveOverview>("/archive", signal);
 }
 
-/** Returns whether a range contains a revision, or a time that is given as text. */
+/** Returns a positive number if a point is later than a revision, or than a time that is given as text. */
+function compare({ revision, time }: Range["from"], at: string | number): number {
+  return typeof at === "number" ? revision - at : Date.parse(time) - Date.parse(at);
+}
+
 export function contains({ from, to }: Range, at: string | number): boolean {
-  const numberOf = (mark: Range["from"]) =>
-    typeof at === "number" ? mark.revision : Date.parse(mark.time);
-  const wanted = typeof at === "number" ? at : Date.parse(at);
-  return numberOf(from) <= wanted && (to === null || wanted <= numberOf(to));
+  return compare(from, at) <= 0 && (to === null || compare(to, at) >= 0);
+}
+
+/** Returns the earliest point after a revision or a time at which a range begins. */
+export function nextStart(
+  ranges: readonly Range[],
+  at: string | number,
+): Range["from"] | undefined {
+  return ranges
+    .map(({ from }) => from)
+    .filter((from) => compare(from, at) > 0)
+    .sort((one, other) => compare(one, other.time))[0];
 }

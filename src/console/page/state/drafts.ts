@@ -3,6 +3,7 @@
  * Browsers may write that storage to disk, so drafts that look like credentials are only kept in memory.
  */
 import { looksSensitive } from "../text/sensitive.ts";
+import { noteOpenWork } from "./open-work.ts";
 import { keepUserState, readUserState } from "./session.ts";
 import { createStore } from "./store.ts";
 import type { Seen } from "./writes.ts";
@@ -31,6 +32,9 @@ export interface KeptDraft extends Draft {
 }
 
 const store = createStore<readonly KeptDraft[]>(readUserState("draft "));
+const countDrafts = (): void => noteOpenWork({ draftCount: store.get().length });
+countDrafts();
+store.subscribe(countDrafts);
 
 export function findDraft(id: string): KeptDraft | undefined {
   return store.get().find((draft) => draft.id === id);

@@ -8,7 +8,7 @@ import type {
 import { countText } from "../text/format.ts";
 import { type KeyName, nameOfJson, queryField } from "./key-name.ts";
 import { GONE, getJson, Problem } from "./requests.ts";
-import type { Page } from "./use-pages.ts";
+import { cursorIn, type Page } from "./use-pages.ts";
 import type { Seen } from "./writes.ts";
 
 export type Revision = History["entries"][number];
@@ -56,8 +56,15 @@ export async function readTree(
     total: page.count,
     size: entries.reduce((sum, { count }) => sum + count, 0),
     bytes: entries.reduce((sum, { bytes = 0 }) => sum + bytes, 0),
-    next: page.next && entries.at(-1)!.name,
+    next: cursorIn(page.next, "after"),
   };
+}
+
+/** A page of a list of keys without their values. */
+export interface Names {
+  readonly revision: number;
+  readonly next?: string;
+  readonly entries: readonly (Seen & { readonly key: JsonBytes })[];
 }
 
 export interface Entry extends Seen {

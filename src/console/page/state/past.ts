@@ -1,9 +1,9 @@
 /** Compares the keys below a prefix with an earlier state. */
 
-import type { JsonBytes } from "../../../api/answers/index.ts";
 import { countOf } from "../text/format.ts";
 import { runnable, undeleteCommand } from "./commands.ts";
 import { type KeyName, nameOfJson } from "./key-name.ts";
+import type { Names } from "./keys.ts";
 import { getJson, Problem } from "./requests.ts";
 import type { Seen } from "./writes.ts";
 
@@ -15,12 +15,6 @@ export interface ChangeSince {
 }
 
 const KEYS_MAX = 20_000;
-
-interface Names {
-  readonly revision: number;
-  readonly count: number;
-  readonly entries: readonly (Seen & { readonly key: JsonBytes })[];
-}
 
 /** Returns the newest revision at a time, such as "10m" ago. */
 export async function revisionAt(
@@ -40,8 +34,8 @@ async function keysBelow(
 ): Promise<Map<KeyName, Seen> | null> {
   const past = revision === null ? "" : `&revision=${revision}`;
   const path = `/kv/${prefix}?list=json&keys&limit=${KEYS_MAX}${past}`;
-  const { count, entries } = await getJson<Names>(path, signal);
-  if (count > KEYS_MAX) return null;
+  const { next, entries } = await getJson<Names>(path, signal);
+  if (next !== undefined) return null;
   return new Map(entries.map((entry) => [nameOfJson(entry.key), entry]));
 }
 

@@ -3,13 +3,14 @@ import type { MemberStatus } from "../../../api/answers/index.ts";
 import type { Fields } from "./address.ts";
 import { type KeyName, nameOfJson } from "./key-name.ts";
 import { covers, overlaps, spanOfName } from "./key-ranges.ts";
+import { useSession } from "./session.ts";
 import { useConnection } from "./status.ts";
 
 /**
  * "read" and "write" concern all keys of a range, while "browse" and "create" concern any of them. "change" needs both
- * permissions, because a conditional write also reads.
+ * permissions, because a conditional write also reads. "monitor" is for the load report.
  */
-type Action = "browse" | "read" | "create" | "write" | "change" | "administer";
+type Action = "browse" | "read" | "create" | "write" | "change" | "administer" | "monitor";
 
 /** Returns false if an action on a key or prefix must fail. The default is all keys. */
 export type May = (action: Action, name?: KeyName, isPrefix?: boolean) => boolean;
@@ -20,8 +21,11 @@ export function isReadOnly(): boolean {
 
 export function useMay(): May {
   const { status } = useConnection();
+  const { login } = useSession();
   const may: May = (action, name = "", isPrefix = name === "") => {
-    if (action === "administer") return !status?.user || status.isRoot;
+    // A member that is starting calls nobody root, and explains that in response to the request.
+    if (action === "administer") return status?.isRoot || (!status?.user && login === null);
+    if (action === "monitor") return may("administer") && !status?.isLoadHidden;
     if (action === "change") return may("read", name, isPrefix) && may("write", name, isPrefix);
     const kind = action === "browse" || action === "read" ? "read" : "write";
     if (kind === "write" && isReadOnly()) return false;

@@ -28,5 +28,5 @@ export function goToSearch(fields: Fields, isRefinement: boolean): void {
 export function searchPath(search: Fields, limit: number): string {
   const parameter = search.in === "values" ? "search" : "contains";
   const ignoreCase = search["ignore-case"] === undefined ? "" : "&ignore-case";
-  return `/kv/?list${queryField(parameter, search.find)}${ignoreCase}&limit=${limit}`;
+  return `/kv/?list=json&keys${queryField(parameter, search.find)}${ignoreCase}&limit=${limit}`;
 }

@@ -24,7 +24,7 @@ export interface Session {
 }
 
 /** A proxy may serve several clusters from one origin. */
-const SCOPE = `cairn ${ROOT} `;
+export const SCOPE = `cairn ${ROOT} `;
 
 /** Returns the stored values whose names begin with a text. */
 export function readUserState<Value>(start: string): Value[] {
@@ -93,6 +93,9 @@ const store = createStore<Session>({
   login: stored,
   state: stored?.token === null ? "needed" : "open",
 });
+/** User to whom the tab's state belongs. It is remembered while authentication is disabled. */
+let owner: string | undefined = stored?.user ?? readUserState<{ user: string }>("owner")[0]?.user;
+let onLogout: () => void = () => {};
 /** Carries the name of a user who logs out to the other tabs. */
 let logouts: BroadcastChannel | undefined;
 
@@ -110,8 +113,30 @@ export function keepLogin(user: string, token: string): void {
   const ownId = login?.user === user ? login.id : null;
   const id = sharedIdOf(user) ?? ownId ?? crypto.getRandomValues(new Uint32Array(2)).join();
   withSharedId(user, (key) => localStorage.setItem(key, id));
-  if (login === null || login.user === user) change({ id, user, token }, "open");
+  if (adopt(user)) change({ id, user, token }, "open");
   else startOver({ id, user, token });
+}
+
+/** Starts over if the member reports another user than the one whose state the tab has, as for a certificate. */
+export function confirmUser(user: string): void {
+  if (session().state === "open" && !adopt(user)) startOver(null);
+}
+
+/** Returns the user to whom the tab's state belongs, unless the page is about to be replaced. */
+export function ownerOfTab(): string | undefined {
+  return session().state === "closed" ? undefined : owner;
+}
+
+/** Returns false if the tab's state belongs to another user. */
+function adopt(user: string): boolean {
+  owner ??= user;
+  if (owner === user) keepUserState("owner", { user });
+  return owner === user;
+}
+
+/** Sets the function that runs in each tab of a user who logs out, after the tab's storage has been cleared. */
+export function whenLoggedOut(listener: () => void): void {
+  onLogout = listener;
 }
 
 /** Asks for a login. A view that a user has opened stays, so that no typing is lost. */
@@ -143,6 +168,7 @@ export function logOut(): void {
 function startOver(next: Login | null): void {
   clearUserState();
   keepUserState("login", next);
+  if (next === null) onLogout();
   close();
   location.replace(addressOf(""));
 }
@@ -169,5 +195,5 @@ export function guardSession(): void {
     (event) => (event as PageTransitionEvent).persisted && location.reload(),
   );
   logouts = new BroadcastChannel(SCOPE);
-  logouts.onmessage = ({ data }) => data === session().login?.user && startOver(null);
+  logouts.onmessage = ({ data }) => data === owner && startOver(null);
 }

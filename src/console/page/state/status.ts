@@ -2,7 +2,7 @@
 import type { MemberStatus } from "../../../api/answers/index.ts";
 import { type Outage, outageOf, unreachableOutage } from "../text/outage.ts";
 import { getJson, serializableReads } from "./requests.ts";
-import { dropLogin, endSession, onSessionChange, session } from "./session.ts";
+import { confirmUser, dropLogin, endSession, onSessionChange, session } from "./session.ts";
 import { createStore } from "./store.ts";
 
 export interface Connection {
@@ -20,30 +20,44 @@ const store = createStore<Connection>({ status: undefined, state: "connecting" }
 export function pollStatus(): void {
   let timer = 0;
   let latest = 0;
+  /** Whether the member has accepted a user since this page was loaded. */
+  let hasHadUser = false;
   const poll = async (): Promise<void> => {
     clearTimeout(timer);
     const own = ++latest;
     const next = await readConnection();
     if (own !== latest) return;
-    const { status } = next;
-    if (status !== store.get().status && status?.isRoot && status.user === null) dropLogin();
-    // The stored token had expired before this page was loaded, so whoever has loaded it must not see the drafts.
-    const isUnknown = next.state === "connected" && status?.user === null && !status.isRoot;
-    if (isUnknown && session().login !== null) endSession(false);
+    if (next.state === "connected") {
+      hasHadUser ||= next.status!.user !== null;
+      followCaller(next.status!, hasHadUser);
+    }
     serializableReads.set(needsSerializableReads(next));
     if (JSON.stringify(next) !== JSON.stringify(store.get())) store.set(next);
     if (!document.hidden) timer = window.setTimeout(poll, POLL_MS);
   };
   document.addEventListener("visibilitychange", poll);
+  let previous = session().state;
   onSessionChange(() => {
-    const { login, state } = session();
-    // The previous status lacks the permissions of a user who has just logged in.
-    if (state === "open" && login !== null && login.user !== store.get().status?.user) {
+    const { state } = session();
+    // A new view waits for the permissions of the user who has just logged in. One that is open keeps its forms.
+    if (state === "open" && previous === "needed")
       store.set({ ...store.get(), state: "connecting" });
-    }
+    previous = state;
     if (state !== "closed") void poll();
   });
   void poll();
+}
+
+/** Makes the session agree with the member, which alone decides who is logged in. */
+function followCaller(
+  { user, isRoot, hasLeader, isCatchingUp }: MemberStatus,
+  hasHadUser: boolean,
+): void {
+  if (user !== null) confirmUser(user);
+  else if (isRoot) dropLogin();
+  // A member that is starting calls nobody root, even without authentication. If a stored token had expired before
+  // this page was loaded, whoever has loaded it must not see the drafts.
+  else if (session().login !== null || (hasLeader && !isCatchingUp)) endSession(hasHadUser);
 }
 
 /**
@@ -58,19 +72,10 @@ function needsSerializableReads({ status, state }: Connection): boolean {
 async function readConnection(): Promise<Connection> {
   try {
     const status = await getJson<MemberStatus>("/status", AbortSignal.timeout(TIMEOUT_MS));
-    return { status: withKnownCaller(status), state: "connected" };
+    return { status, state: "connected" };
   } catch {
     return { status: store.get().status, state: "unreachable" };
   }
-}
-
-/** After a session has ended, the views keep their layout until the user has logged in again. */
-function withKnownCaller(status: MemberStatus): MemberStatus {
-  const known = store.get().status;
-  if (status.user !== null || status.isRoot || !known?.user || session().login === null) {
-    return status;
-  }
-  return { ...status, user: known.user, isRoot: known.isRoot, permissions: known.permissions };
 }
 
 export const { get: connection, use: useConnection } = store;

@@ -1,5 +1,6 @@
 /** Loads a list one page at a time. */
 import { useFields } from "./address.ts";
+import { bytesOfName, nameOfBytes } from "./key-name.ts";
 import { type Loaded, useData } from "./use-data.ts";
 
 export interface Page {
@@ -9,6 +10,15 @@ export interface Page {
   readonly total?: number | undefined;
   /** Cursor of the next page, if there is one. */
   readonly next: string | undefined;
+}
+
+/**
+ * Returns the cursor in the path that the member gives for the next page. Only the member knows whether there is one,
+ * because it also ends a page at a number of bytes.
+ */
+export function cursorIn(next: string | undefined, field: string): string | undefined {
+  const value = next && new RegExp(`[?&]${field}=([^&]*)`).exec(next)?.[1];
+  return value && nameOfBytes(bytesOfName(value));
 }
 
 /** The place of a page in its list. */

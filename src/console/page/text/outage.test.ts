@@ -34,3 +34,17 @@ test.each([
 ])("the most severe consequence of %j comes first", (state, expected) => {
   expect(outageOf({ ...HEALTHY, ...state })?.consequence).toMatch(expected);
 });
+
+test("a lost quorum names the other members and the recovery", () => {
+  const otherMembers = [{ name: "m3" }, { name: "m2" }];
+  const { cause } = outageOf({ ...HEALTHY, hasLeader: false, connectedVoters: 1, otherMembers });
+  expect(cause).toMatch(/are m2, m3\).*recover-quorum/);
+});
+
+test.each([
+  [{ alarms: ["NOSPACE"] }, true],
+  [{ isDiskFull: true }, true],
+  [{ isLearner: true }, undefined],
+])("%j allows deletions: %p", (state, expected) => {
+  expect(outageOf({ ...HEALTHY, ...state }).allowsDeletions).toBe(expected);
+});

@@ -4,6 +4,7 @@ import type { MemberStatus } from "../../../api/answers/index.ts";
 export interface Outage {
   readonly consequence: string;
   readonly cause: string;
+  readonly allowsDeletions?: boolean;
 }
 
 /** `name` is undefined if the member has not responded since the page was loaded. */
@@ -37,11 +38,14 @@ export function outageOf(status: MemberStatus): Outage | null {
     };
   }
   if (!status.hasLeader && connectedVoters < quorum) {
+    const names = status.otherMembers.map((member) => member.name).sort();
     return {
       consequence: `Writes are rejected: as seen from ${name}, the cluster has lost quorum.`,
       cause:
         `${name} can reach ${connected}, including itself, but a write needs ${quorum}. The others ` +
-        "may be down, or they may still be working behind a network partition. Start those that are down.",
+        "may be down, or they may still be working behind a network partition. Start those that are down" +
+        `${names.length > 0 ? ` (the other members are ${names.join(", ")})` : ""}. If they are permanently ` +
+        "lost, and only then, run this on the machine of a survivor: cairn util recover-quorum --data-dir DIR",
     };
   }
   if (!status.hasLeader) {
@@ -78,12 +82,14 @@ export function outageOf(status: MemberStatus): Outage | null {
     return {
       consequence: "Writes are rejected: the cluster has exceeded its space quota.",
       cause: "Keys can still be read and deleted while the NOSPACE alarm is active.",
+      allowsDeletions: true,
     };
   }
   if (status.isDiskFull) {
     return {
       consequence: `Writes may be rejected: ${name} reports a full disk.`,
       cause: "Keys can still be read and deleted.",
+      allowsDeletions: true,
     };
   }
   if (status.isDiskStalled) {

@@ -2,8 +2,8 @@
 import { Dialog } from "../parts/dialog.tsx";
 import { Share } from "../parts/share.tsx";
 import { OutageNote, ProblemNote } from "../parts/states.tsx";
-import { countOf, countText } from "../text/format.ts";
-import { dismissJob, type Job, stopJob, useJob } from "./job.ts";
+import { countOf } from "../text/format.ts";
+import { dismissJob, type Job, progressText, stopJob, useJob } from "./job.ts";
 import { KeyGroups } from "./key-groups.tsx";
 
 export function JobDialog() {
@@ -17,12 +17,11 @@ export function JobDialog() {
   );
 }
 
-function Running({ job: { title, verb, done, total } }: { readonly job: Job }) {
+function Running({ job }: { readonly job: Job }) {
+  const { title, done, total } = job;
   return (
     <Dialog title={title} isWide onClose={stopJob}>
-      <p role="status">
-        {countText(done)} of {countOf(total, "key")} {verb}. Keep this tab open.
-      </p>
+      <p role="status">{progressText(job)}. Keep this tab open.</p>
       <Share part={done} of={total} />
       <OutageNote />
       <div class="actions">
@@ -34,8 +33,9 @@ function Running({ job: { title, verb, done, total } }: { readonly job: Job }) {
   );
 }
 
-function summaryOf({ state, verb, done, total, transactions, isInDoubt }: Job): string {
-  const part = `${countText(done)} of ${countOf(total, "key")} ${verb}`;
+function summaryOf(job: Job): string {
+  const { state, verb, done, total, transactions, isInDoubt } = job;
+  const part = progressText(job);
   if (state === "stopped") return `Stopped: ${part}.`;
   if (state === "failed") return isInDoubt ? `Interrupted: at least ${part}.` : `Failed: ${part}.`;
   const count = done === total ? `${countOf(done, "key")} ${verb}` : part;

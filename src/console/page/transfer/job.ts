@@ -5,9 +5,11 @@
 import type { Store } from "../../../transfer/index.ts";
 import { goTo } from "../state/address.ts";
 import type { KeyName } from "../state/key-name.ts";
+import { noteOpenWork } from "../state/open-work.ts";
 import { keepUserState, readUserState } from "../state/session.ts";
 import { createStore } from "../state/store.ts";
 import { refreshKeys } from "../state/writes.ts";
+import { countOf, countText } from "../text/format.ts";
 import { memberStore } from "./member-store.ts";
 
 /** Keys that have the same outcome. */
@@ -63,6 +65,12 @@ function interruptedJob(): Job | null {
 function update(job: Job | null): void {
   current.set(job);
   keepUserState("job", job?.state === "complete" ? null : job);
+  noteOpenWork({ progress: job?.state === "running" ? progressText(job) : undefined });
+}
+
+/** Returns a text such as "320 of 20,000 keys moved". */
+export function progressText({ done, total, verb }: Job): string {
+  return `${countText(done)} of ${countOf(total, "key")} ${verb}`;
 }
 
 /** Runs the work while its progress is shown, and returns whether it was completed. */

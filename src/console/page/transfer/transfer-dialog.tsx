@@ -3,6 +3,7 @@ import { useState } from "hono/jsx/dom";
 import { byteSizeText } from "../../../base/byte-size.ts";
 import {
   affectedCount,
+  emptyDestinationFailure,
   leasesNote,
   type Plan,
   planTransfer,
@@ -53,12 +54,10 @@ export function TransferDialog({ kind, from, onClose }: TransferDialogProps) {
     const signal = newSignal();
     const onProgress = ({ total }: { total: number }) => setCheckedCount(total);
     setCheckedCount(0);
-    setPlan(
-      await planTransfer(memberStore(signal), transferOf(kind, from, options), {
-        signal,
-        onProgress,
-      }),
-    );
+    const transfer = transferOf(kind, from, options);
+    const failure = emptyDestinationFailure(transfer);
+    if (failure !== null) throw new Error(`This is not possible, because ${failure}.`);
+    setPlan(await planTransfer(memberStore(signal), transfer, { signal, onProgress }));
   });
   const change = (fields: Partial<Options>) => {
     setOptions({ ...options, ...fields });
