@@ -23,6 +23,7 @@ test("a follower that only reaches its leader reports no outage", () => {
 
 test.each([
   [{ hasLeader: false, connectedVoters: 1, alarms: ["NOSPACE"] }, /as seen from m1.*lost quorum/],
+  [{ hasLeader: false, connectedVoters: 1, witness: { holder: "b2" } }, /waiting for member b2/],
   [{ hasLeader: false, connectedVoters: 2 }, /m1 has no leader/],
   [{ isCutOff: true, connectedVoters: 1 }, /m1 cannot reach the leader/],
   [{ alarms: ["NOSPACE", "CORRUPT"] }, /corruption/],
