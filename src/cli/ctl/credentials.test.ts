@@ -5,7 +5,7 @@ import { FlagSet } from "../args/index.ts";
 import { errUnscripted, startScriptedMember } from "../testing/scripted-member.ts";
 import { GLOBAL_FLAGS } from "./global-flags.ts";
 import { memberPage } from "./member-page.ts";
-import { undoCommand } from "./restore/restore-text.ts";
+import { restoreCommandLine } from "./restore/restore-text.ts";
 import { runScripted } from "./testing/run-scripted.ts";
 import { tlsOptions } from "./tls-flags.ts";
 
@@ -44,7 +44,9 @@ test.each(SECRETS)("%s with %j is used, but not printed", async (flags, environm
   const script = echoing(tokens, errUnscripted);
   const { stdout, stderr } = await runScripted(`get a --debug ${flags}`, script, { environment });
   expect(tokens).toEqual(["secret"]);
-  expect(stdout + stderr + undoCommand({ environment }, flagsOf(flags), 2)).not.toContain("secret");
+  expect(stdout + stderr + restoreCommandLine({ environment }, flagsOf(flags), 2)).not.toContain(
+    "secret",
+  );
 });
 
 test.each(SECRETS)(

@@ -2,7 +2,9 @@
  * Ends the process after an uncaught error, with a log line: damaged data in a file, or a bug. A
  * member that continued could serve wrong data or acknowledge writes that it does not keep.
  */
+
 import { TakenOver } from "../../archive/index.ts";
+import { UNARCHIVED_STOP } from "../../base/embedding.ts";
 import { NewerFormat } from "../../base/newer-format.ts";
 import { TreeDamage } from "../../bbolt/index.ts";
 import { DatabaseDamage } from "../../database/index.ts";
@@ -79,7 +81,7 @@ export function dieOfFaults(
     } else if (error instanceof StartProblem) {
       fatal("failed to restart the member", { error: error.message });
     } else if (error instanceof UnarchivedWrites) {
-      fatal("stopped before all writes were archived", { error: error.message });
+      fatal(UNARCHIVED_STOP, { error: error.message });
     } else if (error instanceof ForkedHistory) {
       const fields = { error: error.message, "what-to-do": withManualPaths(AFTER_FORK) };
       fatal(

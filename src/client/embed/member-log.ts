@@ -1,5 +1,6 @@
 /** Reads a member's log, and shows a program what an operator would be warned of. */
 import type { Readable } from "node:stream";
+import { UNARCHIVED_STOP } from "../../base/embedding.ts";
 import { clock } from "./clock.ts";
 
 interface LogEntry {
@@ -40,6 +41,8 @@ const OMITTED: readonly string[] = [
   "failed to verify flags",
   "discovery failed",
   "this member was replaced",
+  // This reaches the command that has begun the restore. It is also how every preview ends.
+  "the restore has failed",
 ];
 
 export function readLines(stream: Readable, onLines: (lines: string[]) => void): void {
@@ -75,11 +78,14 @@ function describeCorruption(error: string): string {
   );
 }
 
-/** Returns a function that receives the lines of one member's log, and prints its warnings. */
-export function warningPrinter(): (line: string) => void {
+/** Takes a warning about the archive, and returns whether the program has a handler for it. */
+export type ArchiveReporter = (message: string) => boolean;
+
+/** Returns a function that receives the lines of one member's log, and prints the warnings that `report` declines. */
+export function warningPrinter(report?: ArchiveReporter): (line: string) => void {
   const printedMs = new Map<string, number>();
   return (line) => {
-    const { level, msg = "", ts: _ts, caller: _caller, ...fields } = parseLine(line);
+    const { level, msg = "", ts: _ts, caller, ...fields } = parseLine(line);
     const isWarning = level === "warn" || level === "error" || level === "fatal" || msg === WAITING;
     if (!isWarning || OMITTED.some((start) => msg.startsWith(start))) return;
     // Files such as .gitignore and .DS_Store are no sign of a wrong directory.
@@ -91,6 +97,10 @@ export function warningPrinter(): (line: string) => void {
     if (msg.startsWith(CORRUPT) && fields.error) {
       console.warn(`cairn-kv: ${describeCorruption(fields.error)}`);
       return;
+    }
+    if (caller === "archive" || msg === UNARCHIVED_STOP) {
+      const parts = [describeEntry({ ...fields, msg }), fields["what-to-do"]];
+      if (report?.(parts.filter(Boolean).join("; "))) return;
     }
     const text =
       msg === WAITING

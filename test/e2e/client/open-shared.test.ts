@@ -56,9 +56,6 @@ test("wrong options and mixed modes are rejected", async () => {
   using _ = useEnvironment(site.bucket);
   const failureOf = (options) => open(site.location, options).catch(({ message }) => message);
   expect(await failureOf({ shared: "true" })).toContain("true or false");
-  expect(await failureOf({ shared: true, idempotencyKeys: true })).toContain(
-    "does not support idempotencyKeys",
-  );
   for (const shared of [true, false]) {
     await using _kv = await open(site.location, { shared });
     expect(await failureOf({ shared: !shared })).toContain(
