@@ -1,0 +1,73 @@
+// The guides to embedding and Lambda show what their commands print, and their server runs as it stands.
+import { afterEach, beforeEach, expect } from "bun:test";
+import { rmSync, writeFileSync } from "node:fs";
+import { long } from "../../support/marks.ts";
+import { freePort } from "../../support/reference-etcd.ts";
+import { until } from "../../support/until.ts";
+import { createProject, RUNTIME } from "../../support/user-project.ts";
+import { StoreSite } from "../client/store-site.ts";
+import { blocksIn, commandBlocksOf } from "./command-blocks.ts";
+import { comparableOutput } from "./comparable-output.ts";
+import { RESTORE_VARIES } from "./page-steps.ts";
+
+const GUIDE = "docs/guides/embedding.md";
+/** A restore takes its revision from the clock. */
+const VARIES = [...RESTORE_VARIES, /\d{10,}/g, /^reading the archived.*$/gm];
+
+let site;
+beforeEach(() => {
+  site = new StoreSite();
+});
+afterEach(() => site[Symbol.asyncDispose]());
+
+async function expectShownOutput(page, words, revision) {
+  const { text, output } = commandBlocksOf(page).find((block) => block.text.includes(words));
+  const line = text.replace("node_modules/.bin/cairn ", "").replace("10m", revision);
+  const printed = await site.cairn(line, { ETCDCTL_COMMAND_TIMEOUT: "2m" });
+  expect(comparableOutput(printed, VARIES), printed).toBe(
+    comparableOutput(`${output}\nexit 0`, VARIES),
+  );
+}
+
+/** Returns the revision before the damage. */
+async function damageUsers(kv) {
+  await kv.put("users/ann", "Ann Lee");
+  await kv.put("users/bob", "Bob Ray");
+  const { revision } = await kv.put("users/eve", "Eve Fox");
+  await kv.put("users/ann", "undefined");
+  await kv.delete("users/bob");
+  return revision;
+}
+
+long.test("a directory goes back, and is replaced after its loss", async () => {
+  {
+    await using kv = await site.open("store", { archive: "s3://bucket/backup" });
+    await expectShownOutput(GUIDE, "--at 10m", await damageUsers(kv));
+  }
+  rmSync(site.locate("store"), { recursive: true });
+  await expectShownOutput(GUIDE, "--from");
+});
+
+long.test("a shared bucket goes back", async () => {
+  await using kv = await site.open("s3://bucket/store", { shared: true });
+  await expectShownOutput("docs/guides/lambda.md", "--at 10m", await damageUsers(kv));
+});
+
+long.test("a new server takes the store over with its first real request", async () => {
+  const project = await createProject();
+  const code = blocksIn("ts", GUIDE).find((block) => block.includes("createServer"));
+  writeFileSync(`${project}/server.mts`, code);
+  await using old = await site.open("s3://bucket/store");
+  await old.put("flags/greeting", "first");
+  const port = await freePort();
+  const env = { ...process.env, PORT: String(port), HOST: "127.0.0.1" };
+  await using _server = Bun.spawn([RUNTIME, "server.mts"], { cwd: project, env });
+  const get = (path) => fetch(`http://127.0.0.1:${port}${path}`).catch(() => null);
+  await until(async () => (await get("/health"))?.ok === true);
+  await old.put("flags/greeting", "second");
+  await until(async () => (await (await get("/")).text()) === "second");
+  await expect(old.put("late", "", { timeout: "1s" })).rejects.toThrow();
+  const leaders = () => site.ctl("s3://bucket/store", "get --prefix elections/cron");
+  await until(async () => (await leaders()).includes("\nme\n"));
+  rmSync(project, { recursive: true });
+});
