@@ -25,8 +25,3 @@ export function noKeyText(flags: FlagSet, when: string): string {
     ? `no key with the prefix ${name} existed at ${when}`
     : `no key named ${name} existed at ${when} (--prefix selects all keys that begin with it)`;
 }
-
-/** Returns whether the flags are those of `restore --at`, whose messages must not name the flags of other commands. */
-export function isForRestore(flags: FlagSet): boolean {
-  return flags.specs().some(({ name }) => name === "snapshot");
-}
