@@ -169,9 +169,10 @@ export class SimCluster {
     if (leader !== null) leader.ledMs = this.#parts.world.nowMs;
     const term = leader?.member?.node.term() ?? 0;
     this.#latestLeaderTerm = Math.max(this.#latestLeaderTerm, term);
-    for (const { name, member, process, isReplaced } of this.members) {
+    for (const { name, member, services, process, isReplaced } of this.members) {
       // A paused process delivers its overdue ticks before it reads. A replaced member is fenced by the archive.
-      if (member === null || process.isBehind || isReplaced) continue;
+      // One that has closed its listeners gets neither ticks nor reads.
+      if (services === null || process.isBehind || isReplaced) continue;
       const { raft } = member.node;
       if (raft.term >= this.#latestLeaderTerm || raft.readableIndex() < 0) continue;
       const message = `${name} holds a lease in term ${raft.term}, but term ${this.#latestLeaderTerm} has a leader`;
