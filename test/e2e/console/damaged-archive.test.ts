@@ -111,6 +111,12 @@ describeInBrowser("the console with a failing archive", (browser) => {
     for (const part of objects("part/*/*")) rmSync(part);
     await tab.follow("Archive");
     await until(() => objects("part/*/*").length > 0);
+    // The member keeps its listing for a while, and a page refreshes less often on a slow machine.
+    await until(async () => {
+      const { timelines } = await (await fetch(`http://${follower.endpoint}/archive`)).json();
+      return timelines.at(-1).ranges.length > 0;
+    });
+    await tab.open("/archive");
     await tab.see("can restore any point in time");
   }, 180_000);
 });

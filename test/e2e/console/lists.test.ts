@@ -152,6 +152,6 @@ describeInBrowser("the console's lists", (browser) => {
     await see("read all keys from a up to, but excluding, m");
     await tab.checkView("access");
     await page.getByLabel("Who can reach this key?").fill("m");
-    await see("No user can reach this key.");
+    await see("No user has a role that covers this key.");
   });
 });

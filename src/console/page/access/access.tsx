@@ -37,15 +37,15 @@ export function Access() {
         <p role="status">
           {access.data.isEnabled ? "These users and roles" : "Anyone"} can reach{" "}
           {isPrefix ? "at least one key under" : "the key"} <NameText name={key} />.
+          {!access.data.isEnabled &&
+            " Once authentication is enabled, only these users and roles can."}
         </p>
       )}
       <Shown of={access} name="users and roles">
         {(state) => (
           <State
-            state={
-              key === "" || !state.isEnabled ? state : reaching(state, spanOfName(key, isPrefix))
-            }
-            isNarrowed={key !== "" && state.isEnabled}
+            state={key === "" ? state : reaching(state, spanOfName(key, isPrefix))}
+            isNarrowed={key !== ""}
           />
         )}
       </Shown>
@@ -102,7 +102,7 @@ function State({ state: { isEnabled, users, roles }, isNarrowed }: StateProps) {
         rows={users}
         columns={isNarrowed ? [...USER_COLUMNS, { name: "May", cell: accessOf }] : USER_COLUMNS}
         textOf={({ name, roles }) => [name, ...roles].join(" ")}
-        empty={isNarrowed ? "No user can reach this key." : "There are no users."}
+        empty={isNarrowed ? "No user has a role that covers this key." : "There are no users."}
       />
       <List
         title="Roles"

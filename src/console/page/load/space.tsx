@@ -11,7 +11,7 @@ interface SpaceProps {
   readonly space: readonly SpaceUse[];
   /** Duration of the measured growth. Without it, growth is not shown. */
   readonly growthSeconds?: number | undefined;
-  readonly unattributedBytes?: number | undefined;
+  readonly unattributedBytes: number;
   readonly pageRows?: number;
 }
 
@@ -19,7 +19,7 @@ interface SpaceProps {
 const GROWTH_SECONDS_MIN = 60;
 
 /** Shows the largest prefixes. */
-export function Space({ space, growthSeconds = 0, unattributedBytes = 0, pageRows }: SpaceProps) {
+export function Space({ space, growthSeconds = 0, unattributedBytes, pageRows }: SpaceProps) {
   const sum = space.reduce((total, { bytes }) => total + bytes, unattributedBytes);
   const columns: Column<SpaceUse>[] = [
     { name: "Prefix", cell: ({ name }) => <Group name={name} /> },
@@ -61,7 +61,7 @@ function growthColumn(seconds: number): Column<SpaceUse> {
     name: `Growth in the last ${spanText(seconds)}`,
     isNumber: true,
     isMinor: true,
-    cell: ({ grownBytes = 0 }) => {
+    cell: ({ grownBytes }) => {
       if (grownBytes === 0) return "0";
       return `${grownBytes > 0 ? "+" : "\u2212"}${byteSizeText(Math.abs(grownBytes))}`;
     },
