@@ -15,7 +15,7 @@ are not known to have changed since. If you come from 3.5, [etcd's own changes](
 also affect you. That page also lists minor differences, and the bugs and restrictions that only etcd has.
 
 - cairn and etcd members cannot vote in one cluster, and etcd needs an [export](../guides/migrating-from-etcd.md#roll-back-to-etcd) of cairn's data directory.
-- A write that was applied can [fail with \`DATA_LOSS\`](limits.md#applied-writes-whose-response-fails) if its response cannot be sent.
+- A write that was applied can [fail with \`DATA_LOSS\`](writes.md#applied-writes-whose-response-fails) if its response cannot be sent.
 - A member whose history has diverged rejects reads, where etcd first serves the wrong data.
 - A member with a smaller quota than the others raises no alarm for writes that arrive through them.
 - Logins are [delayed after wrong passwords](../guides/security.md#security-model).
