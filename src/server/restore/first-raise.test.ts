@@ -9,7 +9,7 @@ const { put, raiseRevision, memberAttributesSet } = CommandKind;
 const APPLIED = 3;
 
 /** Returns a restored member whose log has unapplied commands of these kinds. */
-function restoredMember({ revision = 100, unapplied = [], firstLoaded = 1 }) {
+function restoredMember({ revision = 100, unapplied = [], firstLoaded = APPLIED + 1 }) {
   const log = [...unapplied];
   const raises = [];
   const node = Object.assign(new FakeNode(), {

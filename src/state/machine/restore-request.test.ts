@@ -1,17 +1,21 @@
 import { expect, test } from "bun:test";
-import { errPermissionDenied } from "../../api/index.ts";
+import { encodeCompactionRequest, errPermissionDenied } from "../../api/index.ts";
 import { encodeCbor } from "../../base/cbor.ts";
+import { ENTRY_COMMAND, ENTRY_MEMBERSHIP } from "../../raft/index.ts";
+import { CommandKind } from "./command.ts";
 import {
   decodeRestoreCancellation,
   decodeRestoreRequest,
   encodeRestoreCancellation,
   encodeRestoreRequest,
+  raiseOf,
   requestForImage,
   restoreRequestOf,
   revisionAfterRestore,
   revisionByClock,
 } from "./restore-request.ts";
 import { CommandLog } from "./testing/command-log.ts";
+import { commandOf } from "./testing/machine-fixture.ts";
 
 const id = "0123456789abcdef";
 const REQUEST = { id, sourceRevision: 5, withUsers: true, minRevision: 2 ** 47 };
@@ -99,4 +103,13 @@ test.each([
 test("a source without a time is no older than its revision", () => {
   const source = { revision: RESTORED + 1e9, wallMs: 1000 };
   expect(revisionByClock(source, RESTORED_MS + 1000)).toBe(RESTORED + 2e9);
+});
+
+test("only the command that raises the revision has a raise", () => {
+  const [raise, compaction] = [CommandKind.raiseRevision, CommandKind.compaction].map((kind) =>
+    commandOf(kind, 1, encodeCompactionRequest, { revision: 70 }),
+  );
+  expect(raiseOf({ kind: ENTRY_COMMAND, data: raise })).toBe(70);
+  expect(raiseOf({ kind: ENTRY_COMMAND, data: compaction })).toBe(0);
+  expect(raiseOf({ kind: ENTRY_MEMBERSHIP, data: raise })).toBe(0);
 });

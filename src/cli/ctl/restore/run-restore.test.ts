@@ -1,8 +1,8 @@
 // `restore` into a cluster that replaces a lost one.
-import { afterAll, beforeAll, expect, test } from "bun:test";
+import { afterAll, beforeAll, expect, setSystemTime, test } from "bun:test";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { clockRevision } from "../../../state/machine/index.ts";
+import { revisionByClock } from "../../../state/machine/index.ts";
 import { startControlMember } from "../testing/control-member.ts";
 
 const work = mkdtempSync(`${tmpdir()}/cairn-rebuild-`);
@@ -64,7 +64,7 @@ test.each([
 
 test("only a cluster that is empty or behind its source takes its revision from the clock", async () => {
   await using member = await startControlMember();
-  const lowest = clockRevision(Date.now());
+  const lowest = revisionByClock({ revision: 0, wallMs: 0 }, Date.now());
   const revisionAfter = async (source) =>
     Number(/at least (\d+)/.exec(await succeed(member, `restore ${source} --dry-run`))[1]);
   for (const source of [SNAPSHOT, FROM])
@@ -74,4 +74,25 @@ test("only a cluster that is empty or behind its source takes its revision from 
   expect(await revisionAfter(SNAPSHOT)).toBeGreaterThanOrEqual(lowest);
   await succeed(member, "put probe 2");
   expect(await revisionAfter(SNAPSHOT)).toBe(1_000_000_003);
+});
+
+test("the margin of a backup that is ahead of the clock grows with its age", async () => {
+  await using ahead = await startControlMember();
+  const path = `${work}/ahead.db`;
+  await succeed(
+    ahead,
+    `restore ${SNAPSHOT} --bump-revision=10000000000000 --yes`,
+    "put a later",
+    `snapshot save ${path}`,
+  );
+  await using member = await startControlMember();
+  using _ = { [Symbol.dispose]: () => setSystemTime() };
+  const revisionAt = async (wallMs) => {
+    setSystemTime(wallMs);
+    const preview = await succeed(member, `restore --snapshot=${path} --dry-run`);
+    return Number(/at least (\d+)/.exec(preview)[1]);
+  };
+  const firstMs = Date.now() + 10_000;
+  const first = await revisionAt(firstMs);
+  expect(await revisionAt(firstMs + 60_000)).toBe(first + 60_000);
 });
