@@ -12,6 +12,10 @@ import { repositoryDirectory } from "../support/reference.ts";
 import { report } from "./open-bucket.ts";
 
 const INSTANCE_COUNT = 24;
+const START_SIZES = [0, 10_000, 80_000, 250_000, 1_000_000];
+const START_OPTIONS = { history: "1h", timeout: "10m" };
+const START_RUNS = 3;
+const LOG_CALLS = 2000;
 const KV = '(globalThis.kv ??= await open(process.env.STORE, { shared: true, timeout: "25s" }))';
 /** Each workload has its calls per second, and the code of a call. */
 const WORKLOADS = {
@@ -81,28 +85,61 @@ async function measureWorkload(project, name, seconds) {
   if (total !== times.length + INSTANCE_COUNT) process.exitCode = 1;
 }
 
-/** Measures the first call of a new program while the example's records fill a store. It needs Linux. */
+/**
+ * Measures the first call of the example in a new function of 1,024 MB, while its records fill a store. The latest
+ * records come from single calls, so that the start has an ordinary log to apply. It needs Linux.
+ */
 export async function measureStarts(project) {
   await using site = new SharedSite(project);
-  const writer = await site.start();
-  const fill = `{
-    const put = () => kv.put("seen/" + crypto.randomUUID().slice(0, 28), "", { ttl: "4h" });
-    for (let count = 0; count < 400; count++) await Promise.all(Array.from({ length: 100 }, put));
-  }`;
-  for (let keys = 0, error; error === undefined; keys += 40_000) {
-    await writer.run('kv.get("a")');
-    await site.ctl("defrag");
-    using program = startInstance(project, site);
-    await program.run(`${KV}.get("a")`);
-    const pids = await processesOf(program);
-    const sum = (file, pattern) =>
-      pids
-        .flatMap((pid) => pattern.exec(readFileSync(`/proc/${pid}/${file}`, "utf8")).slice(1))
-        .reduce((total, each) => total + Number(each), 0);
-    const cpuMs = 10 * sum("stat", /\) (?:\S+ ){11}(\d+) (\d+)/);
-    const megabytes = Math.round(sum("status", /RssAnon:\s+(\d+)/) / 1024);
-    console.log(`a start with ${keys} keys: ${cpuMs} ms of CPU time, ${megabytes} MiB`);
-    ({ error } = await writer.attempt(fill));
-    if (error !== undefined) console.log(`with ${await writer.run('kv.count("")')} keys: ${error}`);
+  const writer = await site.start(START_OPTIONS);
+  await writer.run('kv.get("total")');
+  await writer.run(
+    'void (await kv.etcd.settingSet({ name: "quota-backend-bytes", value: "512MiB" }))',
+  );
+  for (const records of START_SIZES) {
+    if (records > 0) {
+      await writer.run(`(${importRecords})(kv, ${records - LOG_CALLS})`);
+      await writer.run("void (await kv.etcd.defragment())");
+      await writer.run(`(${handleRecords})(kv, ${LOG_CALLS})`);
+    }
+    const starts = [];
+    while (starts.length < START_RUNS) starts.push(await measureStart(site));
+    const median = (name) =>
+      starts.map((start) => start[name]).sort((one, other) => one - other)[START_RUNS >> 1];
+    const usage = `${median("cpuMs")} ms of CPU time, ${median("peakMib")} MiB at the peak`;
+    const databaseBytes = await writer.run("(await kv.etcd.status()).dbSizeInUse");
+    console.log(`${records} records in ${Math.ceil(databaseBytes / 2 ** 20)} MiB: ${usage}`);
   }
+}
+
+async function importRecords(kv, total) {
+  const record = () => [["seen", crypto.randomUUID().slice(0, 28)], "", { ttl: "4h" }];
+  for (let left = total - (await kv.count("seen/")); left > 0; left -= 5000)
+    await kv.putMany(Array.from({ length: Math.min(left, 5000) }, record));
+}
+
+/** Runs the transaction of `examples/webhook.mjs`, whose own timeout is too short for a large store on busy cores. */
+async function handleRecords(kv, count) {
+  for (let at = 0; at < count; at++) {
+    await kv.transaction(async (t) => {
+      const key = ["seen", crypto.randomUUID().slice(0, 28)];
+      const [, total] = await Promise.all([t.get(key), t.get("total")]);
+      t.put(key, "", { ttl: "4h" });
+      t.put("total", { json: (total?.json() ?? 0) + 1 });
+    });
+  }
+}
+
+async function measureStart(site) {
+  using program = await site.start(START_OPTIONS, { AWS_LAMBDA_FUNCTION_MEMORY_SIZE: "1024" });
+  await program.run(`(${handleRecords})(kv, 1)`);
+  const pids = await processesOf(program);
+  const sum = (file, pattern) =>
+    pids
+      .flatMap((pid) => pattern.exec(readFileSync(`/proc/${pid}/${file}`, "utf8")).slice(1))
+      .reduce((total, each) => total + Number(each), 0);
+  // The kernel can drop the pages of files.
+  const peakKib = sum("status", /VmHWM:\s+(\d+)/) - sum("status", /RssFile:\s+(\d+)/);
+  const cpuMs = 10 * sum("stat", /\) (?:\S+ ){11}(\d+) (\d+)/);
+  return { cpuMs, peakMib: Math.round(peakKib / 1024) };
 }
