@@ -334,7 +334,7 @@ long.needs("POSIX").describe("the option shared", () => {
     expect(await textOf(await site.start(), "a")).toBe("1");
   });
 
-  test("keys move in and out, and a backup is restored, as the manual describes", async () => {
+  test("keys move in and out, and a snapshot is restored through a directory", async () => {
     await using site = new SharedSite(project);
     await using target = new SharedSite(project);
     const early = await site.attempt("ctl", `--endpoints=${site.location}`, "put", "a", "1");
