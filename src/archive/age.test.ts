@@ -205,6 +205,13 @@ const OPERATIONS = {
   },
   "the ranges in the console, in archive list and for the doctor": {
     requests: { reason: "any log object may be missing", perHour: 0.02 },
+    // The made-up files are empty, which would be damage.
+    async prepare({ fixture: { store }, timeline }) {
+      const { bytes } = await sealObject(TEST_TOOLS, ObjectKind.log, Uint8Array.of(0));
+      const merged = Buffer.concat(Array(OBJECTS_PER_HOUR / EACH).fill(bytes));
+      for (const { name } of await store.list(`${timeline}/merged/`))
+        store.objects.set(name, merged);
+    },
     run: async ({ files, timeline }) =>
       expect(await coverageOf(files, timeline)).toMatchObject({ ranges: [{ to: null }] }),
   },

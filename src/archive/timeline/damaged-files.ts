@@ -1,8 +1,4 @@
-/**
- * Finds damaged files without reading the whole archive. A listing shows an empty file, but not one that has lost only
- * its end. A leader that finds such a file writes a new base and never merges the file, whereas the intact log before a
- * base is merged into a few large files. So the smallest files are the ones to read.
- */
+/** Verifies the checksums of a bounded number of files. It prefers small ones, which include the truncated ones. */
 import { paced, type StoredObject } from "../../io/index.ts";
 import type { ArchiveFiles } from "../format/archive-files.ts";
 import { isArchiveError, isDamage, MissingObject } from "../format/archive-problem.ts";
@@ -24,13 +20,15 @@ const verdicts = new WeakMap<ArchiveFiles, Map<string, boolean>>();
 /** Collects files in any order, and keeps the smallest. */
 export class SmallestFiles<File extends CheckedFile> {
   #files: File[];
+  readonly #countMax: number;
 
-  constructor(files: readonly File[] = []) {
+  constructor(files: readonly File[] = [], countMax: number = FILES_MAX) {
     this.#files = [...files];
+    this.#countMax = countMax;
   }
 
   add(file: File): void {
-    if (this.#files.push(file) > 2 * FILES_MAX) this.#trim();
+    if (this.#files.push(file) > 2 * this.#countMax) this.#trim();
   }
 
   /** Reads the files, and returns those that are damaged. */
@@ -49,7 +47,7 @@ export class SmallestFiles<File extends CheckedFile> {
     let bytes = 0;
     this.#files = this.#files
       .sort((one, other) => one.bytes - other.bytes)
-      .slice(0, FILES_MAX)
+      .slice(0, this.#countMax)
       .filter((file) => {
         bytes += file.bytes;
         return bytes <= BYTES_MAX;
