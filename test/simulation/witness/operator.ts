@@ -96,6 +96,12 @@ function faultsOf(pair: Pair, random) {
       stage.world.after(ms, () => instance?.latest.isUp && instance.process.resume());
     },
     cut: (_, ms) => cut(ms),
+    // The store then serves the requests of both members at once, so that they race for the same record.
+    "cut during a stall of the store": (_, ms) => {
+      cut(8000 + ms);
+      store.disturb("stalled", 6000, null);
+      return stage.sleep(8000);
+    },
     "one-way cut": (machine, ms) => {
       site.network.cut(machine.name, pair.peerOf(machine).name);
       stage.world.after(ms, () => site.network.heal());
