@@ -91,9 +91,13 @@ export async function* scan(
 
 /** Limits of one transaction. They start at etcd's defaults and shrink when a member rejects a request. */
 export class Limits {
-  operationsMax = 128;
+  operationsMax: number;
   bytesMax = 1 << 20;
   readKeysMax = 128;
+
+  constructor({ operationsMax = 128 }: Store) {
+    this.operationsMax = operationsMax;
+  }
 }
 
 /** Reads the latest state of any number of keys. */

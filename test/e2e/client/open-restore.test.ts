@@ -50,7 +50,18 @@ long.describe("restore --at", () => {
     await kv.putMany(keysOf(2500, "bad").slice(1000));
     expect(await site.follow(first, "continue it with: ")).toMatch(/wrote 1500 keys.*exit 0$/s);
     expect(await contentOf(kv)).not.toContain("bad");
-    expect(await site.follow(first, UNDO, "--yes")).toMatch(/wrote 2500 keys.*exit 0$/s);
+    expect(await site.follow(first, UNDO, "--yes")).toMatch(
+      /wrote 2500 keys in 3 transactions.*exit 0$/s,
+    );
+  });
+
+  test("without an archive, keeps to a lower limit of operations", async () => {
+    await using kv = await site.open("store");
+    const { revision } = await kv.put("a", "1");
+    await kv.putMany(keysOf(300, "bad"));
+    await site.ctl("store", "config set max-txn-ops 128");
+    expect(await site.ctl("store", `restore --at=${revision} --yes`)).toEndWith("exit 0");
+    expect(await contentOf(kv)).toBe("a=1");
   });
 
   test("without an archive, names only its own flags", async () => {
