@@ -26,8 +26,8 @@ import { FakeServices, someServices } from "./testing/services.ts";
 const KIB = 1024;
 const TIMEOUT_MS = 7000;
 
-/** Returns a queue that admits two transactions of 100 operations. */
-function queueSetup(backlogBytes = 1024 * KIB) {
+/** Returns a queue that by default admits two transactions of 100 operations. */
+function queueSetup(backlogBytes = 1024 * KIB, capacityBytes = 64 * KIB) {
   const clock = new SimClock(0);
   const soon = (fire) => void setImmediate(fire);
   const background = new Background({ monotonicMs: () => clock.monotonicMs(), soon });
@@ -37,7 +37,7 @@ function queueSetup(backlogBytes = 1024 * KIB) {
     clock,
     background,
     backlog,
-    capacityBytes: () => 64 * KIB,
+    capacityBytes: () => capacityBytes,
     hasLeader: () => member.hasLeader,
     requestTimeoutMs: TIMEOUT_MS,
   });
@@ -72,6 +72,15 @@ test("connections take turns, and each keeps its order", async () => {
 test("a transaction that exceeds the capacity is admitted, and leaves room for another", () => {
   const { enter } = queueSetup();
   expect([enter("huge", {}, 1e6).isWaiting, enter("next").isWaiting]).toEqual([false, false]);
+});
+
+test("JSON counts for more memory than protobuf", () => {
+  const admittedCount = (encoding) => {
+    const { queue } = queueSetup(1024 * KIB, 1024 * KIB);
+    const tickets = Array.from({ length: 30 }, () => queue.enter({}, 100, KIB, encoding));
+    return tickets.filter(({ isWaiting }) => !isWaiting).length;
+  };
+  expect([admittedCount("protobuf"), admittedCount("json")]).toEqual([20, 6]);
 });
 
 test("a connection that fills its part of the queue is rejected before others, until it leaves", () => {

@@ -14,8 +14,8 @@ import type { ByteAccount, ByteBudget } from "./http2/index.ts";
 export const SMALL_OPERATIONS_MAX = 64;
 /** Number of operations at which counting may stop, which bounds the work for a request that has not been admitted. */
 export const COUNTED_OPERATIONS_MAX = 4096;
-/** Approximate memory of a decoded operation and its result. */
-const OPERATION_BYTES = 512;
+/** Approximate memory of a decoded operation and its result. JSON also leaves texts and intermediate objects. */
+const OPERATION_BYTES = { protobuf: 512, json: 2048 } as const;
 /** Number of copies of a request's bytes that exist while it is served. */
 const COPIES = 3;
 /** Approximate memory of a waiting call, apart from its request. */
@@ -68,12 +68,20 @@ export class LargeTransactions {
    * Returns null for a small transaction, or an error if the queue is full. Otherwise, the ticket accounts for the
    * request's `byteCount` from now on. `connection` is any object that identifies the connection.
    */
-  enter(connection: object, operationCount: number, byteCount: number): Ticket | EtcdError | null {
+  enter(
+    connection: object,
+    operationCount: number,
+    byteCount: number,
+    encoding: keyof typeof OPERATION_BYTES = "protobuf",
+  ): Ticket | EtcdError | null {
     if (operationCount <= SMALL_OPERATIONS_MAX) return null;
     const { backlog, capacityBytes, clock } = this.#parts;
     // No transaction counts for more than half, so that a slow one cannot block all others.
     const costBytes = Math.floor(
-      Math.min(operationCount * OPERATION_BYTES + byteCount * COPIES, capacityBytes() / 2),
+      Math.min(
+        operationCount * OPERATION_BYTES[encoding] + byteCount * COPIES,
+        capacityBytes() / 2,
+      ),
     );
     const ticket: Ticket = { isWaiting: false, onTurn: ignore, release: ignore };
     if (this.#lines.size === 0 && this.#hasRoom()) {

@@ -44,7 +44,7 @@ export class HeldBytes {
 
   /** Moves the bytes of a large transaction to a ticket. Returns an error if the queue is full. */
   enter(queue: LargeTransactions | undefined, operationCount: number): EtcdError | null {
-    const ticket = queue?.enter(this.#requests, operationCount, this.#bytes) ?? null;
+    const ticket = queue?.enter(this.#requests, operationCount, this.#bytes, "json") ?? null;
     if (ticket === null || ticket instanceof EtcdError) return ticket;
     this.ticket = ticket;
     this.set(0);
