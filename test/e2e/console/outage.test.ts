@@ -146,6 +146,32 @@ describeInBrowser("the console's status", (browser) => {
     await tab.checkView("new-no-quorum");
   });
 
+  test("a risk is stated once, a hidden load is not offered, and a full store permits deletions", async () => {
+    await using member = await startFilled("--console=write");
+    const read = async (path) => (await fetch(`${member.url}/${path}`)).json();
+    const [status, cluster] = [await read("status"), await read("cluster")];
+    await using tab = await openTab(browser(), member.url);
+    const { page, see } = tab;
+    const text = "m is nearly full.";
+    const summary = `The cluster is working, but there is a risk: ${text}`;
+    const findings = [{ check: "space", severity: "risk", text, remedy: "Delete keys." }];
+    await page.route("**/cluster", (route) =>
+      route.fulfill({ json: { ...cluster, summary, findings } }),
+    );
+    await page.route("**/status", (route) =>
+      route.fulfill({ json: { ...status, alarms: ["NOSPACE"], isLoadHidden: true } }),
+    );
+    await tab.open("");
+    await see("Delete keys.");
+    expect(await page.getByText(text).count()).toBe(1);
+    expect(await page.getByRole("link", { name: "Load" }).count()).toBe(0);
+    await tab.open("/keys?key=config/shop/banner");
+    await see("Writes are rejected");
+    await tab.press("Delete …");
+    await see("You can restore deleted keys");
+    expect(await page.innerText("dialog")).not.toContain("rejected");
+  });
+
   test("the request rates count reads over HTTP, and writes that a full store rejects", async () => {
     const command = cairnCommand("server");
     const flags = ["--quota-backend-bytes=1000000"];
