@@ -107,3 +107,14 @@ test("a search in the leaf of the previous one takes the same work however many 
   };
   expect(bytesComparedAmong(200)).toBe(bytesComparedAmong(12));
 });
+
+test.each([0, 4])(
+  "appended items of width %d start a new leaf when the last one is full",
+  (width) => {
+    const set = new PackedSet(width);
+    const items = Array.from({ length: 3000 }, (_, at) => Uint8Array.of(0, 0, at >> 8, at));
+    for (const item of items) set.append(item, 4);
+    expect(items.filter((item) => !set.find(item, 4))).toEqual([]);
+    expect(set.bytes.length).toBeLessThanOrEqual(4096);
+  },
+);
