@@ -2,7 +2,9 @@ import { expect, test } from "bun:test";
 import { EMPTY_BYTES } from "../../base/bytes.ts";
 import { RecordingLogger } from "../../io/testing/recording-logger.ts";
 import { CommandKind, encodeCommand } from "../../state/machine/index.ts";
+import { recordPlannedRaise } from "../../storage/start/restored-revision.ts";
 import { FakeNode } from "../testing/fake-node.ts";
+import { MemberWorld } from "../testing/member-world.ts";
 import { raiseWhenElected } from "./first-raise.ts";
 
 const { put, raiseRevision, memberAttributesSet } = CommandKind;
@@ -53,4 +55,15 @@ test.each([
   const { node, raises } = restoredMember(state);
   node.become(2, node.memberId);
   expect(raises).toEqual([]);
+});
+
+test("a member finds the raise beside its log, and applies it at only one start", () => {
+  const world = new MemberWorld().start();
+  world.put("k");
+  world.run();
+  recordPlannedRaise(world.disk, world.options().walDirectory, { from: 2, to: 5000 });
+  for (let start = 0; start < 2; start++) {
+    world.stop();
+    expect(world.start().member.state.store.revision()).toBe(5000);
+  }
 });
