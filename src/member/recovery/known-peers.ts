@@ -22,5 +22,5 @@ export function knownPeers({ state, node, memberId, options }: Member): KnownPee
     if (!peers.has(id)) peers.set(id, { id, peerUrls, name: `${hexId(id)} at ${peerUrls[0]}` });
   }
   peers.delete(memberId);
-  return [...peers.values()];
+  return [...peers.values()].sort((one, other) => (one.name < other.name ? -1 : 1));
 }

@@ -39,6 +39,7 @@ function survivor() {
   const raft = { commit: 9, lastIndex: 9, lastTerm: 2, configuration: { voters: [1n, 2n, 3n] } };
   const member = {
     memberId: 1n,
+    edge: { witness: null },
     options: testMemberOptions(disk, clock, { transport }),
     node: { leader: () => world.leader, raft, entriesFrom: () => [] },
     state: { membership: { members: () => members }, store: { revision: () => 5 } },
@@ -120,6 +121,21 @@ test.each([
   expect(disk.exists(pathOf(RECOVERY_ACCEPTED))).toBe(isAccepted);
   const reason = member.options.logger.lines.find(({ fields }) => fields.reason)?.fields.reason;
   expect(reason ?? (isAccepted ? "accepted" : "undecided")).toContain(expected);
+});
+
+test("the plan lists the members by name, and names the holder of a witness", async () => {
+  const { member, clock } = survivor();
+  const members = member.state.membership.members().reverse();
+  member.state.membership.member = (id) => members.find((each) => each.id === id);
+  member.edge.witness = { view: () => ({ state: "held", holder: 3n }) };
+  const parts = { member, archive: null, isStopping: () => false, checkPeers: async () => null };
+  const watching = watchRequests(parts);
+  while (Bun.peek.status(watching) === "pending") {
+    clock.advance(250);
+    await setImmediate();
+  }
+  const { plan } = member.options.logger.lines.find(({ fields }) => fields.plan).fields;
+  expect(plan).toMatch(/Members to remove: m2, m3\..*m3 holds the witness/);
 });
 
 test.each([
