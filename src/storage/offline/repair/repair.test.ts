@@ -465,6 +465,7 @@ test("replaceMember finds the member by its name where the log is gone", async (
   fixture.disk.remove(PATHS.walDirectory);
   await replaceMember(fixture.parts, look(fixture), "m1");
   expect(fixture.peers.calls[0]).toBe("remove a1");
+  expect(fixture.lines).toContainEqual(expect.stringMatching(/^kept the previous files as /));
 });
 
 test("replaceMember finds the member in a snapshot file where the log is gone", async () => {

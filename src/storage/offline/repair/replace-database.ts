@@ -110,7 +110,7 @@ function setAside({ disk, clock, paths: { databasePath }, say }: RepairParts): v
   if (!disk.exists(databasePath)) return;
   const aside = `${databasePath}.damaged-${timeText(clock)}`;
   disk.rename(databasePath, aside);
-  say(`kept the corrupt database as ${aside}`);
+  say(`kept the previous database as ${aside}`);
 }
 
 /** Formats the time like 20261121T021530Z. */

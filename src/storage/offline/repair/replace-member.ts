@@ -191,7 +191,7 @@ function setAside({ disk, clock, paths, say }: RepairParts): void {
     const isAttachedLog = directory === paths.walDirectory && disk.isMountOrLink(directory);
     const aside = `${isAttachedLog ? `${paths.dataDirectory}/wal` : directory}${suffix}`;
     moveTree(disk, directory, aside);
-    say(`kept the corrupt files as ${aside}`);
+    say(`kept the previous files as ${aside}`);
   }
 }
 
