@@ -14,7 +14,8 @@ export const archive = [
     "operator",
     "string",
     "",
-    "cairn: endpoint URL of the archive's object store, if it is not the cloud provider's default.",
+    "cairn: endpoint URL of the object store of --archive and --witness, if it is not the cloud " +
+      "provider's default.",
   ),
   row(
     "archive-key-file",

@@ -4,6 +4,8 @@ import { ConfigProblem } from "./config-problem.ts";
 import { noGivenFlags } from "./given-flags.ts";
 
 const ARCHIVE = "archive=file:///archive";
+const WITNESS = "witness=file:///witness";
+const ENDPOINT = "archive-endpoint=http://127.0.0.1:1";
 const TWO_MEMBERS = "initial-cluster=a=http://a:2380,b=http://b:2380";
 
 /** Returns the error, or the warnings about the archive, for flags in the form `name=value`. */
@@ -44,6 +46,11 @@ test.each([
   ],
   [`${ARCHIVE} archive-sync wal-dir=/wal`, "a member with --wal-dir cannot restore itself"],
   ["archive=file:///data/archive data-dir=/data/", "--archive is inside --data-dir"],
+  [`${WITNESS} ${ENDPOINT}`, "--archive-endpoint has no effect without --archive"],
+  [`${WITNESS} in-memory`, "error: --witness and --in-memory cannot"],
+  [`${WITNESS} unsafe-no-fsync`, "error: --witness and --unsafe-no-fsync cannot"],
+  [`${WITNESS} self-managed`, "error: --witness and --self-managed cannot"],
+  [`${WITNESS} ${ARCHIVE} archive-sync`, "error: --witness and --archive-sync cannot"],
   ["idle-exit=-1m", "--idle-exit has no effect"],
   [`idle-exit=1m ${TWO_MEMBERS}`, "--idle-exit stops each member"],
   ["idle-exit=1m in-memory", "with --in-memory and no --archive, all data is lost"],
@@ -56,6 +63,8 @@ test.each([
   `${ARCHIVE} archive-sync in-memory idle-exit=1m archive-restore-test-interval=0s`,
   `${ARCHIVE} archive-retention=0s wal-dir=/wal`,
   "archive=file:///data-archive data-dir=/data archive-sync",
+  `witness=s3://bucket ${ENDPOINT}`,
+  `witness=s3://bucket ${ENDPOINT} ${ARCHIVE}`,
 ])("%s is accepted silently", (flags) => {
   expect(complaintsOf(flags)).toEqual([]);
 });

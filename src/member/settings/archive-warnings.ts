@@ -13,14 +13,14 @@ export function archiveWarnings(config: Config): string[] {
 }
 
 function unusedFlagWarnings(config: Config): string[] {
-  const unused = ARCHIVE_FLAGS.filter((name) => !isDefault(config, name));
+  const unused = ARCHIVE_FLAGS.filter((name) => isSetForArchive(config, name));
   return unused.map((name) => `--${name} has no effect without --archive`);
 }
 
 function placeWarnings(config: Config): string[] {
   const warnings: string[] = [];
   const directory = directoryOfUrl(config.archive);
-  if (directory !== null && config["archive-endpoint"] !== "") {
+  if (directory !== null && isSetForArchive(config, "archive-endpoint")) {
     warnings.push("--archive-endpoint has no effect with a file:// archive");
   }
   if (config["in-memory"]) {
@@ -61,6 +61,12 @@ function idleExitWarnings(config: Config): string[] {
   return isVolatile
     ? ["with --in-memory and no --archive, all data is lost when --idle-exit stops the member"]
     : [];
+}
+
+/** A witness in a bucket uses --archive-endpoint too. */
+function isSetForArchive(config: Config, name: string): boolean {
+  const hasWitnessBucket = config.witness !== "" && directoryOfUrl(config.witness) === null;
+  return !isDefault(config, name) && !(name === "archive-endpoint" && hasWitnessBucket);
 }
 
 function isDefault(config: Config, name: string): boolean {
