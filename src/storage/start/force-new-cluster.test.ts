@@ -244,6 +244,14 @@ test.each([
   },
 );
 
+test.each([
+  [voters(1n, SELF), [70]],
+  [[memberOf(1n, true), memberOf(SELF)], []],
+])("with a witness, the other of two voters could commit alone (%#)", (members, bumps) => {
+  const options = { lossBump: 70, witness: {} };
+  expect(bumpsOf(survivor(members, [], 5), options)).toEqual(bumps);
+});
+
 test("a second forced start does not raise the revision again", () => {
   const world = survivor(voters(1n, SELF, 3n), [], 5);
   expect([bumpsOf(world), bumpsOf(world)]).toEqual([[70], [70]]);
