@@ -4,6 +4,9 @@ import { afterAll, expect, test } from "bun:test";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { RetryingStore } from "../../retrying-store.ts";
+import { SeededRandom } from "../../testing/seeded-random.ts";
+import { SimClock } from "../../testing/sim-clock.ts";
 import { azureSettings } from "./azure/azure-settings.ts";
 import { cleanedAddress, parseBucketAddress } from "./bucket-address.ts";
 import { openObjectStore } from "./open-object-store.ts";
@@ -62,6 +65,15 @@ test.each([
   ["s3://bucket?addressing=virtual", "bucket.store.test", "https://bucket.store.test"],
 ])("%s with the endpoint %j is at %s", (address, endpoint, bucketUrl) => {
   expect(s3Settings(parseBucketAddress(address), endpoint, { HOME })).toMatchObject({ bucketUrl });
+});
+
+test.each([
+  ["s3://bucket/a", "store.test", "https://store.test/bucket/a/"],
+  ["gs://bucket/a", "store.test", "https://store.test/storage/v1/b/bucket/o/a/"],
+  ["azblob://bucket/a?account=one", "", "https://one.blob.core.windows.net/bucket/a/"],
+])("the location of %s with the endpoint %j is %s", (address, endpoint, location) => {
+  const backend = openObjectStore(address, endpoint, { HOME });
+  expect(new RetryingStore(backend, new SimClock(), new SeededRandom(1)).location()).toBe(location);
 });
 
 test("AWS settings come from the environment, and then from the profile", async () => {

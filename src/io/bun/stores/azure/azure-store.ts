@@ -25,6 +25,7 @@ export function openAzureStore(
   const { containerUrl, staticCredentials } = settings;
   const scope = address.parameters["encryption-scope"];
   return new BucketStore<AzureCredentials>(address, {
+    bucketUrl: () => containerUrl,
     // Each copy counts as new credentials, so that a rejected key is retried only once.
     fetchCredentials: async () =>
       staticCredentials === null

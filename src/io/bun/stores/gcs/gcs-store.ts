@@ -34,6 +34,7 @@ export function openGcsStore(
   const uploadUrl = `${baseUrlOf(endpoint)}/upload/storage/v1/b/${address.bucket}/o`;
   const kmsKeyName = address.parameters["kms-key"] ?? "";
   return new BucketStore<string>(address, {
+    bucketUrl: () => objectsUrl,
     fetchCredentials: async () => (emulator ? ANONYMOUS : fetchGoogleToken(environment)),
     authorize: (request, token) =>
       token === "" ? request : withHeaders(request, { authorization: `Bearer ${token}` }),
