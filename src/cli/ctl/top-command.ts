@@ -44,7 +44,7 @@ export const topCommand: Command<ControlContext> = {
     { ...int64Flag("rows", "maximum number of rows to print for each table"), default: "8" },
   ],
   async run(context, flags) {
-    await withSession(context, flags, async (session) => {
+    const work = async (session: Session): Promise<void> => {
       const endpoints = await chosenEndpoints(session, flags, { isOnePerMember: true });
       const look = lookAt(session, endpoints);
       if (flags.text("write-out") === "json") {
@@ -55,7 +55,9 @@ export const topCommand: Command<ControlContext> = {
       if (flags.flag("once")) await printOnce(context, look, toText);
       else if (hasTerminal()) await fillWindow(session, endpoints, look, flags);
       else await printAgain(context, look, toText, flags.number("interval"));
-    });
+    };
+    const isEndless = !flags.flag("once") && flags.text("write-out") !== "json";
+    await withSession(context, flags, work, { isEndless });
   },
 };
 
