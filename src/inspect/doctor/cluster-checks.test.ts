@@ -1037,7 +1037,13 @@ test.each([
     "a voter and the store are down",
     { ...FAILED, leader: 0n },
     null,
-    /^quorum fault .*the witness have both failed/,
+    /^quorum fault .*the witness have both failed: access denied/,
+  ],
+  [
+    "a voter is down, and the witness does not entitle the other",
+    { ...WAITING, leader: 0n },
+    null,
+    /^quorum fault .*the witness is not ready: no mark.* lose its writes/,
   ],
 ])("two voters with a witness: %s", (_, first, second, expected) => {
   const members = [first, second].map((own, at) =>
