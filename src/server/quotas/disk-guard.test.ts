@@ -309,3 +309,10 @@ test("only a peer that has reported a full disk lacks room", () => {
   const { guard } = start(disk(0), [disk(0), disk(1), SILENT]);
   expect([2n, 3n, 4n].map((peer) => guard.lacksRoom(peer))).toEqual([true, false, false]);
 });
+
+test("the holder of a witness does not need room on its peer's disk", () => {
+  const { guard, node } = start(disk(1), [disk(0)]);
+  expect(guard.stateFor(0)).toBe(full);
+  node.raft.countedVoters = [1n];
+  expect(guard.stateFor(0)).toBe(hasRoom);
+});
