@@ -10,7 +10,7 @@ import {
   type MethodName,
   type TxnRequest,
 } from "../../api/index.ts";
-import { isSerializableTxn } from "../../state/machine/index.ts";
+import { isLinearizableReadTxn, isSerializableTxn } from "../../state/machine/index.ts";
 
 /** An RPC, a step of a live restore, or a health probe. */
 export type Operation = MethodName | "Restore" | "Liveness" | "Readiness";
@@ -103,6 +103,9 @@ const STATES = {
 export function allows(state: RestrictedState, operation: Operation, request?: object): boolean {
   const { always, ifSerializable }: Allowed = STATES[state];
   if (always.includes(operation)) return true;
+  // The client combines reads of single keys into such transactions.
+  if (operation === "Txn" && request && isLinearizableReadTxn(request as TxnRequest))
+    return always.includes("Range");
   return ifSerializable?.includes(operation) === true && isSerializable(operation, request);
 }
 

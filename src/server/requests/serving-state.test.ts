@@ -2,6 +2,7 @@ import { expect, test } from "bun:test";
 import { EtcdError, GrpcCode } from "../../api/index.ts";
 import { utf8 } from "../../base/bytes.ts";
 import { SeededRandom } from "../../io/testing/seeded-random.ts";
+import { keys, put, range, txnOf } from "../../state/machine/testing/operations.ts";
 import { backUp, request, upload } from "../restore/testing/prepared-restore.ts";
 import { MemberWorld } from "../testing/member-world.ts";
 import { newTestCall, TestStream } from "../testing/test-call.ts";
@@ -70,4 +71,22 @@ test("a cluster whose keys were all deleted and compacted is not blank", () => {
   store.scheduleCompaction(store.revision());
   while (store.isCompacting()) store.compactionStep();
   expect([store.keyCount(), isBlank(store, membership)]).toEqual([0, false]);
+});
+
+test.each([
+  ["corrupt", "corruption", { rejection: error, servesReads: true }, [true, false, false]],
+  ["yielding", "fence", { writeRejection: error }, [true, false, false]],
+  ["unreadable", "corruption", { rejection: error }, [false, false, false]],
+])("a %s member treats a transaction of reads like a range", (_state, part, change, expected) => {
+  const world = new MemberWorld().start();
+  Object.assign(world.member.parts[part], change);
+  const isServed = (txn) => {
+    const call = newTestCall();
+    world.member.api.kv.txn(txn, call);
+    world.run();
+    return call.response !== null;
+  };
+  const onlyCompares = txnOf([], [], [keys("a")]);
+  const requests = [txnOf([range("a"), range("b")]), txnOf([range("a")], [put("a")]), onlyCompares];
+  expect(requests.map(isServed)).toEqual(expected);
 });

@@ -247,6 +247,11 @@ export function isSerializableTxn(request: TxnRequest): boolean {
   return request.success.every(local) && request.failure.every(local);
 }
 
+/** Returns whether a transaction only reads, and waits for the latest state like a linearizable range. */
+export function isLinearizableReadTxn(request: TxnRequest): boolean {
+  return isReadOnlyTxn(request) && !isSerializableTxn(request);
+}
+
 const PUT_OVERHEAD_BYTES = 256;
 const LEASE_COST_BYTES = 64;
 
