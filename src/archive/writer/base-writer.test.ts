@@ -94,3 +94,21 @@ test("a store that has grown and shrunk since its base gets exactly one new base
   }
   expect(counts).toEqual([1, 1, 2, 2]);
 });
+
+test.each([
+  [true, 2],
+  [false, 1],
+])(
+  "a store whose archive is its only copy (%p) has %d bases after 1,100 writes",
+  async (archiveIsOnlyCopy, count) => {
+    const fixture = new ArchiveFixture();
+    const { log, store } = fixture;
+    const member = new ArchivingMember(log, null, { archiveIsOnlyCopy });
+    Object.assign(member, { isLeading: true, isAloneInCluster: true });
+    fixture.write(member);
+    await log.advance(5000);
+    for (let written = 0; written < 1100; written++) fixture.write(member);
+    await log.advance(330_000);
+    expect([...store.objects.keys()].filter((name) => name.includes("/base/"))).toHaveLength(count);
+  },
+);
