@@ -1,5 +1,6 @@
 import { expect, spyOn, test } from "bun:test";
 import { ObjectStoreError } from "../../io/index.ts";
+import { ObjectKind, sealObject } from "../format/envelope.ts";
 import { ArchiveFixture } from "../testing/archive-fixture.ts";
 import { SmallestFiles } from "./damaged-files.ts";
 
@@ -27,3 +28,25 @@ test("a file that is gone or cannot be fetched is not known to be damaged", asyn
   using _ = spyOn(files, "read").mockRejectedValue(new ObjectStoreError("denied"));
   expect(await smallest.findDamaged(files)).toEqual([]);
 });
+
+test("an outage of the store ends the search, and is not taken for intact files", async () => {
+  const { files } = new ArchiveFixture().log;
+  const outage = new ObjectStoreError("unavailable", { isTransient: true });
+  using read = spyOn(files, "read").mockRejectedValue(outage);
+  const smallest = new SmallestFiles(Array.from({ length: 100 }, (_, at) => fileOf(100 + at)));
+  await expect(smallest.findDamaged(files)).rejects.toBe(outage);
+  expect(read).toHaveBeenCalledTimes(8);
+});
+
+test.each([{ bytes: 101 }, { modifiedMs: 1 }])(
+  "a file is read again after it was replaced: %j",
+  async (change) => {
+    const { files } = new ArchiveFixture().log;
+    const { bytes } = await sealObject(files.tools, ObjectKind.part, Uint8Array.of(1));
+    using read = spyOn(files, "read").mockResolvedValue(bytes.subarray(0, -1));
+    expect(await new SmallestFiles([fileOf(100)]).findDamaged(files)).toHaveLength(1);
+    read.mockResolvedValue(bytes);
+    const repaired = { ...fileOf(100), ...change };
+    expect(await new SmallestFiles([repaired]).findDamaged(files)).toEqual([]);
+  },
+);

@@ -1,5 +1,5 @@
 /** Verifies the checksums of a bounded number of files. It prefers small ones, which include the truncated ones. */
-import { paced, type StoredObject } from "../../io/index.ts";
+import { ObjectStoreError, paced, type StoredObject } from "../../io/index.ts";
 import type { ArchiveFiles } from "../format/archive-files.ts";
 import { isArchiveError, isDamage, MissingObject } from "../format/archive-problem.ts";
 import { checkObjects } from "../format/envelope.ts";
@@ -68,8 +68,10 @@ async function isDamaged(archive: ArchiveFiles, file: CheckedFile): Promise<bool
     known.set(version, false);
     return false;
   } catch (error) {
-    if (!isArchiveError(error)) throw error;
-    // The leader may have merged or pruned the file since the listing, and a failed request proves nothing.
+    // During an outage, each further read would wait for its own timeout.
+    const isOutage = error instanceof ObjectStoreError && error.isTransient;
+    if (isOutage || !isArchiveError(error)) throw error;
+    // The leader may have merged or pruned the file since the listing, and a denied request proves nothing.
     if (!isDamage(error) || error instanceof MissingObject) return false;
     known.set(version, true);
     return true;
