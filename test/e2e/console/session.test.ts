@@ -137,6 +137,37 @@ describeInBrowser("the console's users", (browser) => {
     expect(await read("team/twice")).toMatchObject({ value: "kept", version: 1 });
   });
 
+  test("a login outlasts a member that is catching up, and does not know its token yet", async () => {
+    await using tab = await openAs("tom", "/keys?key=team/notes");
+    const anonymous = await (await fetch(`${member.url}/status`)).json();
+    await tab.page.route("**/status", (route) =>
+      route.fulfill({ json: { ...anonymous, isCatchingUp: true } }),
+    );
+    await tab.see("is starting");
+    await tab.page.unrouteAll({ behavior: "wait" });
+    await tab.page.getByText("is starting").waitFor({ state: "detached" });
+    expect(await tab.page.locator(".login").count()).toBe(0);
+  });
+
+  test("a tenant opens a key with a deadline without a search of all leases", async () => {
+    const headers = { Authorization: await tokenOfRoot(member.url) };
+    await fetch(`${member.url}/kv/team/brief?ttl=1h`, { method: "PUT", body: "1", headers });
+    await using tab = await openAs("tom", "");
+    const paths: string[] = [];
+    tab.page.on("request", (request) => paths.push(new URL(request.url()).pathname));
+    await tab.open("/keys?key=team/brief");
+    await tab.page.getByText("attached to lease").getByRole("link").waitFor();
+    // Other tests count her leases.
+    const lease = await tab.page.getByText("attached to lease").getByRole("link").innerText();
+    await call(
+      member.url,
+      "lease/revoke",
+      { ID: `${BigInt(`0x${lease}`)}` },
+      headers.Authorization,
+    );
+    expect(paths).not.toContain("/leases");
+  });
+
   test("a draft does not pass to another user when authentication is disabled and enabled", async () => {
     await using tab = await openAs("tom", "/keys?key=team/notes&edit");
     const { page } = tab;

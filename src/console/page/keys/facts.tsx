@@ -29,20 +29,23 @@ export function Facts({ name, value, isPast }: FactsProps) {
           {isPast ? `had the deadline ${exactTime(new Date(expiresAt))}` : expiryText(value)}
         </span>
       )}
-      {lease !== undefined && <Lease id={lease} />}
+      {lease !== undefined && <Lease id={lease} isOwn={expiresAt !== undefined} />}
       {isPast && <a href={keyAddress(name)}>Show latest</a>}
     </p>
   );
 }
 
-/** Opening a lease requires permission to read all of its keys, so only a lease that the member lists is a link. */
-function Lease({ id }: { readonly id: string }) {
-  const readsAll = useMay()("read");
+/**
+ * Opening a lease requires permission to read all of its keys, so only a lease that the member lists is a link. That
+ * search visits every lease. It is skipped for keys with a deadline, of which there may be millions with a lease each.
+ */
+function Lease({ id, isOwn }: { readonly id: string; readonly isOwn: boolean }) {
+  const isReadable = useMay()("read") || isOwn;
   const isListed = async (signal: AbortSignal) => {
     const { leases } = await getJson<LeaseOverview>(`/leases?find=${id}`, signal);
     return leases.some((lease) => lease.id === id);
   };
-  const { data } = useData(`${id} ${readsAll}`, async (signal) => readsAll || isListed(signal));
+  const { data } = useData(`${id} ${isReadable}`, async (signal) => isReadable || isListed(signal));
   return (
     <span>
       attached to lease {data ? <a href={addressOf("leases", { lease: id })}>{id}</a> : id}

@@ -53,6 +53,8 @@ function followCaller(
   { user, isRoot, hasLeader, isCatchingUp }: MemberStatus,
   hasHadUser: boolean,
 ): void {
+  // A member that is catching up may not know a valid token yet.
+  if (user === null && isCatchingUp && hasHadUser) return;
   if (user !== null) confirmUser(user);
   else if (isRoot) dropLogin();
   // A member that is starting calls nobody root, even without authentication. If a stored token had expired before
