@@ -266,3 +266,21 @@ test("a member with outdated access rules serves no page that depends on them", 
   expect(status).toMatchObject({ isRoot: false, isCatchingUp: true });
   expect(status).not.toHaveProperty("isDiskFull");
 });
+
+test.each([
+  [7, 7, "7"],
+  [null, null, "NaN"],
+])("the archive's lag of %p is reported as %p, and as %s in the metrics", async (...row) => {
+  const [lagSeconds, inOverview, inMetrics] = row;
+  const archived = new AuthWorld().start();
+  const unknown = () => null;
+  archived.member.edge.state.instruments.archive = new Proxy(
+    { lagSeconds: () => lagSeconds, isApart: () => false, timeline: () => "", keyIds: () => [] },
+    { get: (known, name) => known[name] ?? unknown },
+  );
+  const sendArchived = pagesOf(archived, { archive: "file:///archive" });
+  const { archive } = JSON.parse((await sendArchived({}, "GET /cluster")).text);
+  expect(archive.lagSeconds).toBe(inOverview);
+  const { text } = await sendArchived({}, "GET /metrics");
+  expect(text).toContain(`\ncairn_archive_lag_seconds ${inMetrics}\n`);
+});
