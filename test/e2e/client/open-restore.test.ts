@@ -130,5 +130,13 @@ long.describe("--create", () => {
       "exit 0",
     );
     expect(await site.write("new")).toBe("a=1,b=2,c=3");
+    for (const name of ["new", BUCKET]) {
+      const before = await site.write(name);
+      const again = await site.ctl(name, "restore --snapshot=first.db --create --yes");
+      expect([again, await site.write(name)]).toEqual([
+        expect.stringContaining("already has keys"),
+        before,
+      ]);
+    }
   });
 });

@@ -62,6 +62,20 @@ test.each([
   );
 });
 
+test("--create fills an empty store, but never replaces keys", async () => {
+  await using member = await startControlMember();
+  const line = `restore ${SNAPSHOT} --create --yes`;
+  await succeed(member, line);
+  // The store's only key is unchanged at first, then changed, and then one that the source lacks.
+  for (const lines of [[], ["put a later"], ["del a", "put b later"]]) {
+    const before = await succeed(member, ...lines, "get --from-key a");
+    const { code, stderr } = await member.run(`cairn ${line}`);
+    expect([code, stderr]).toEqual([1, expect.stringContaining("already has keys")]);
+    expect(await succeed(member, "get --from-key a")).toBe(before);
+  }
+  expect(await succeed(member, `restore ${SNAPSHOT} --yes`, "get --from-key a")).toBe("a\ngood\n");
+});
+
 test("only a cluster that is empty or behind its source takes its revision from the clock", async () => {
   await using member = await startControlMember();
   const lowest = revisionByClock({ revision: 0, wallMs: 0 }, Date.now());
