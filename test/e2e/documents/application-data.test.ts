@@ -62,21 +62,30 @@ long.test("a conversion keeps the edits and deletions that race with it", async 
   expect((await kv.get(["users", 2])).expiresAt).toBeDate();
 });
 
-test("a session and its index outlive their client, and share every deadline", async () => {
+test("a session and its index outlive their client, and are refreshed together", async () => {
   await using kv = await openStore();
   const first = await openStore();
   const token = await (await run(SESSIONS, first, "logIn")).logIn("ann");
   await first.close();
   const { userOf, logOutEverywhere } = await run(SESSIONS, kv, "userOf, logOutEverywhere");
-  expect(await userOf(token)).toBe("ann");
-  const [session, index] = await kv.getMany([
+  const keys = [
     ["sessions", token],
     ["user-sessions", "ann", token],
-  ]);
-  expect([index.lease, index.expiresAt]).toEqual([session.lease, session.expiresAt]);
-  expect(index.expiresAt).toBeDate();
+  ];
+  const refreshedMs = Date.now();
+  expect(await userOf(token)).toBe("ann");
+  for (const { expiresAt } of await kv.getMany(keys))
+    expect(Number(expiresAt)).toBeGreaterThanOrEqual(refreshedMs + 1_800_000);
   await logOutEverywhere("ann");
   expect([await userOf(token), await kv.count("")]).toEqual([undefined, 0]);
+});
+
+test("a session that its user's list lacks is not valid", async () => {
+  await using kv = await openStore();
+  const { logIn, userOf } = await run(SESSIONS, kv, "logIn, userOf");
+  const token = await logIn("ann");
+  await kv.delete(["user-sessions", "ann", token]);
+  expect(await userOf(token)).toBeUndefined();
 });
 
 long.needs("node").test("the test of expiry passes", async () => {
