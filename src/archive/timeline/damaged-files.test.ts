@@ -50,3 +50,16 @@ test.each([{ bytes: 101 }, { modifiedMs: 1 }])(
     expect(await new SmallestFiles([repaired]).findDamaged(files)).toEqual([]);
   },
 );
+
+test("only a bounded number of verdicts is remembered", async () => {
+  const { files } = new ArchiveFixture().log;
+  using read = spyOn(files, "read").mockResolvedValue(new Uint8Array(60));
+  for (const round of [0, 1, 2, 3, 4, 5, 6, 7, 8, 0]) {
+    const some = Array.from({ length: 1024 }, (_, at) => ({
+      ...fileOf(100 + at),
+      modifiedMs: round,
+    }));
+    await new SmallestFiles(some).findDamaged(files);
+  }
+  expect(read).toHaveBeenCalledTimes(10 * 1024);
+});
