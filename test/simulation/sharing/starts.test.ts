@@ -1,6 +1,7 @@
 // A start continues from the head that it has read before its download, so that head may be old.
 import { expect, test } from "bun:test";
 import { HEAD } from "../../../src/archive/shared/head.ts";
+import { joinStore, readHead } from "../../../src/archive/shared/join.ts";
 import { utf8 } from "../../../src/base/bytes.ts";
 import { keysOf, SHORT_LOG, scenario } from "./scenario.ts";
 
@@ -72,5 +73,19 @@ test(
     program.thaw();
     const success = [{ request_put: { key: RANGE.key, ignore_value: true } }];
     expect((await program.call("kv", "Txn", { success })).error).toContain("key not found");
+  }),
+);
+
+test(
+  "the head from before a program's first call is used for only a second",
+  scenario(async ({ stage, bucket, start, write }) => {
+    const writer = start();
+    await write(writer);
+    const files = bucket.filesOf(writer.process);
+    const known = await readHead(files);
+    await write(writer);
+    expect(await joinStore(files, known)).toBe(known);
+    await stage.sleep(1000);
+    expect((await joinStore(files, known)).tail).toHaveLength(known.tail.length + 1);
   }),
 );
