@@ -1024,7 +1024,12 @@ test.each([
     { ...READY, pendingTests: ["witness"] },
     /^witness risk .* to m2 in time/,
   ],
-  ["the locations differ", WAITING, WAITING, /^witness risk .*no mark[^\n]*$/],
+  [
+    "the locations differ",
+    WAITING,
+    WAITING,
+    /^witness risk .*no mark[^\n]*mount the same share[^\n]*$/,
+  ],
   ["the follower catches up", HELD_BY_2, HELD_BY_2, /^witness risk Only m2 [^\n]*$/],
   ["the holder is alone", null, HELD_BY_2, /^members fault m1 .*\nwitness risk Only m2 [^\n]*$/],
   [
