@@ -28,6 +28,11 @@ export function momentOf(
     case "entry":
       return { kind: "entry", index: flags.number("entry") };
     case "at":
+      // The commands of `cairn ctl` accept a revision in --at.
+      if (/^[1-9]\d*$/.test(flags.text("at")) && names.includes("revision"))
+        badArguments(
+          `--at ${flags.text("at")} has no unit. Write a duration such as 10m, or use --revision for a revision`,
+        );
       return { kind: "time", wallMs: timeOf("--at", flags.text("at"), nowMs) };
     default:
       return { kind: "newest" };
