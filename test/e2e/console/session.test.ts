@@ -36,6 +36,27 @@ describeInBrowser("the console's users", (browser) => {
     return (await fetch(`${member.url}/kv/${key}`, { headers })).json();
   };
 
+  test("leases and keys that a user may not read are not presented as missing", async () => {
+    await using tab = await openAs("ann", "/leases");
+    await tab.see("There are no leases that you may see.");
+    await tab.see("No client holds a lock that you may see.");
+    await tab.see("A lease is left out if it has a key");
+    await tab.open("/keys?find=team/notes");
+    await tab.see("No key that you may read has “team/notes” in its name.");
+    await tab.see("Only the keys that you may read are searched.");
+  });
+
+  test("a prefix that a user may read only in part is not presented as empty", async () => {
+    const token = await tokenOfRoot(member.url);
+    const perm = { permType: "READ", key: btoa("other/missing") };
+    await call(member.url, "auth/role/add", { name: "part" }, token);
+    await call(member.url, "auth/role/grant", { name: "part", perm }, token);
+    await call(member.url, "auth/user/add", { name: "pat", password: "word" }, token);
+    await call(member.url, "auth/user/grant", { user: "pat", role: "part" }, token);
+    await using tab = await openAs("pat", "/keys?prefix=other/");
+    await tab.see("There are no keys here that you may read.");
+  });
+
   test("after a logout, Back shows nothing of the user, even from the browser's cache", async () => {
     await using caching = await openBrowser(true);
     await using tab = await openAs("tom", "/keys?key=team/notes", caching);

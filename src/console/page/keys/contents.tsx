@@ -8,6 +8,7 @@ import { type Column, Table } from "../parts/table.tsx";
 import { addressOf, ROOT, refine, useAddress } from "../state/address.ts";
 import type { KeyName } from "../state/key-name.ts";
 import type { TreeEntry, TreePage } from "../state/keys.ts";
+import { useMay } from "../state/permissions.ts";
 import { useConnection } from "../state/status.ts";
 import { isOnlyPage } from "../state/use-pages.ts";
 import { countOf, countText } from "../text/format.ts";
@@ -60,6 +61,7 @@ export function Contents({ prefix }: { readonly prefix: KeyName }) {
 /** `isStore` is true if the whole store is empty, and anybody may write to it. */
 function Nothing({ prefix, isStore }: { readonly prefix: KeyName; readonly isStore: boolean }) {
   const deleted = <a href={addressOf("archive", { prefix })}>Look for deleted keys</a>;
+  const scope = useMay()("read", prefix, true) ? "" : " that you may read";
   return isStore ? (
     <p class="empty">
       There are no keys yet. Write the first one:{" "}
@@ -68,7 +70,9 @@ function Nothing({ prefix, isStore }: { readonly prefix: KeyName; readonly isSto
       {deleted}
     </p>
   ) : (
-    <p class="empty">There are no keys here. {deleted}</p>
+    <p class="empty">
+      There are no keys here{scope}. {deleted}
+    </p>
   );
 }
 

@@ -4,6 +4,7 @@ import { Tabs } from "../parts/tabs.tsx";
 import { addressOf, type Fields } from "../state/address.ts";
 import { type KeyName, nameOfJson, queryField, textOfName } from "../state/key-name.ts";
 import type { Names } from "../state/keys.ts";
+import { useMay } from "../state/permissions.ts";
 import { getJson } from "../state/requests.ts";
 import { goToSearch, searchPath } from "../state/search.ts";
 import { cursorIn, usePages } from "../state/use-pages.ts";
@@ -36,6 +37,7 @@ export function Matches({ search, selected }: MatchesProps) {
   // A search in values may take long, so the previous matches must not pass for its result.
   const shown =
     names.isWaiting && part === "value" ? { ...names, data: undefined, problem: undefined } : names;
+  const readsAll = useMay()("read");
   return (
     <section
       class="matches"
@@ -44,6 +46,7 @@ export function Matches({ search, selected }: MatchesProps) {
       onKeyDown={walkItems}
     >
       <SearchOptions search={search} />
+      {!readsAll && <p class="note">Only the keys that you may read are searched.</p>}
       {everyMs === 0 && shown.data !== undefined && (
         <p class="note">Searched on {exactTime(new Date(names.loadedMs!))}.</p>
       )}
@@ -51,7 +54,7 @@ export function Matches({ search, selected }: MatchesProps) {
         {({ found }) =>
           found.length === 0 ? (
             <p class="empty">
-              No key has “{textOfName(find)}” in its {part}.
+              No key{readsAll ? "" : " that you may read"} has “{textOfName(find)}” in its {part}.
             </p>
           ) : (
             found.map((name) => (

@@ -4,6 +4,7 @@ import { KeyLink } from "../parts/key-link.tsx";
 import { PagedList } from "../parts/paged-list.tsx";
 import { type Column, Table } from "../parts/table.tsx";
 import { type KeyName, nameOfJson, queryField } from "../state/key-name.ts";
+import { useMay } from "../state/permissions.ts";
 import { getJson } from "../state/requests.ts";
 import { usePages } from "../state/use-pages.ts";
 import { countOf, countText, spanText } from "../text/format.ts";
@@ -23,7 +24,8 @@ export function Locks({ find }: { readonly find: KeyName }) {
     const next = hasMoreLocks ? nameOfJson(locks.at(-1)!.name) : undefined;
     return { locks, size: locks.length, total, next };
   };
-  const empty = find === "" ? "No client holds a lock." : "No lock matches.";
+  const scope = useMay()("administer") ? "" : " that you may see";
+  const empty = find === "" ? `No client holds a lock${scope}.` : `No lock${scope} matches.`;
   return (
     <section>
       <h2>Locks</h2>
