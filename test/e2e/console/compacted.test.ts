@@ -61,6 +61,16 @@ describeInBrowser("the console on a compacted store", (browser) => {
     expect(await read("old/key")).toBe("kept");
   });
 
+  test("a key whose deletion was compacted does not look as if it had never existed", async () => {
+    await put("forgotten", "value");
+    await fetch(`${member.url}/kv/forgotten`, { method: "DELETE" });
+    await compact();
+    await using tab = await openTab(browser(), member.url);
+    tab.allow(404);
+    await tab.open("/keys?key=forgotten");
+    await tab.see("were compacted, so any earlier values of this key are gone");
+  });
+
   test("a time before the compaction offers the oldest revision, and only listed keys are restored", async () => {
     for (const key of ["lost/a", "lost/b"]) await put(key, "kept");
     await compact();

@@ -44,10 +44,15 @@ export function TimeLine({ name, shown, since }: TimeLineProps) {
 function Revisions({ name, shown, since, page }: TimeLineProps & { readonly page: History }) {
   const { entries, next, compacted } = page;
   if (entries.length === 0) {
+    if (compacted <= 0)
+      return <p class="empty">The cluster has no earlier revisions of this key.</p>;
     return (
       <>
-        <p class="empty">The cluster has no earlier revisions of this key.</p>
-        {compacted > 0 && <ArchivedKey name={name} />}
+        <p class="empty">
+          Revisions before {countText(compacted)} were compacted, so any earlier values of this key
+          are gone from the cluster.
+        </p>
+        <ArchivedKey name={name} />
       </>
     );
   }
@@ -70,7 +75,10 @@ function Revisions({ name, shown, since, page }: TimeLineProps & { readonly page
         ))}
       </ol>
       {next === undefined && compacted > 0 && (
-        <p class="note">Revisions before {countText(compacted)} were compacted.</p>
+        <>
+          <p class="note">Revisions before {countText(compacted)} were compacted.</p>
+          {entries.at(-1)!.version !== 1 && <ArchivedKey name={name} />}
+        </>
       )}
     </>
   );
