@@ -96,6 +96,7 @@ describeInBrowser("the console with a failing archive", (browser) => {
       await using tab = await openTab(browser(), `http://${member.endpoint}`);
       await tab.open("/archive");
       await tab.see("Other times cannot be restored");
+      await tab.see(`cairn archive verify file://${directory}`);
       await tab.checkView(`archive-${kind}`);
     },
     180_000,

@@ -3,7 +3,7 @@ import { useState } from "hono/jsx/dom";
 import type { ArchiveOverview } from "../../../api/answers/index.ts";
 import { byteSizeText } from "../../../base/byte-size.ts";
 import { shellWord } from "../../../base/shell-word.ts";
-import { Command } from "../parts/command.tsx";
+import { Command, InlineCommand } from "../parts/command.tsx";
 import { Moment } from "../parts/moment.tsx";
 import { contains, type Range, type Timeline } from "../state/archive.ts";
 import { commandTime, countText, exactTime, spanText } from "../text/format.ts";
@@ -42,7 +42,7 @@ export function Copy({ archive: { address, timelines }, isWell, archivedRevision
   return (
     <>
       <p>
-        <code>{address}</code> {isWell ? "can restore any point in time" : "only lists backups"}{" "}
+        <code>{address}</code> {isWell ? "can restore any point in time" : "has backups only"}{" "}
         {ranges.map(rangeText).join(", and ")}. It uses {byteSizeText(bytes)}.
       </p>
       {ranges.some(({ to }) => to !== null) && (
@@ -59,7 +59,8 @@ export function Copy({ archive: { address, timelines }, isWell, archivedRevision
       )}
       <p class="note">
         These times leave out only the damage that is known. To find all of it, run{" "}
-        <code>cairn archive verify</code>, which reads every object.
+        <InlineCommand text={`cairn archive verify ${shellWord(address)}`} />, which reads every
+        object.
       </p>
       <LastProof timeline={timeline} />
       <Chooser address={address} timeline={timeline.name} ranges={ranges} newest={latest} />
@@ -140,7 +141,7 @@ function Chooser({ address, timeline, ranges, newest }: ChooserProps) {
           />
           <p class="note">
             If the members use <code>--archive-endpoint</code> or <code>--archive-key-file</code>,
-            add the same flags to the second command.
+            add the same flags to the commands that name the archive.
           </p>
         </>
       ) : (
