@@ -43,6 +43,17 @@ test("a lost quorum names the other members and the recovery", () => {
 });
 
 test.each([
+  ["failed", /nor the witness.*Fix the witness.*lose its writes\.$/],
+  ["waiting", /has not taken over.*If this lasts.*lose its writes\.$/],
+  ["ready", /has not taken over.*If this lasts.*lose its writes\.$/],
+  ["inactive", /lost quorum.*recover-quorum/],
+])("a lost quorum with a witness that is %s names its own remedy", (state, expected) => {
+  const alone = { hasLeader: false, voters: 2, connectedVoters: 1, witness: { state } };
+  const { consequence, cause } = outageOf({ ...HEALTHY, ...alone });
+  expect(`${consequence} ${cause}`).toMatch(expected);
+});
+
+test.each([
   [{ alarms: ["NOSPACE"] }, true],
   [{ isDiskFull: true }, true],
   [{ isLearner: true }, undefined],

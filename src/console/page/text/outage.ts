@@ -37,6 +37,19 @@ export function outageOf(status: MemberStatus): Outage | null {
         "working behind a network partition. Start it if it is down.",
     };
   }
+  const witnessState = status.witness?.state ?? "inactive";
+  if (!status.hasLeader && connectedVoters < quorum && witnessState !== "inactive") {
+    // A recovery is not suggested, because the other voter may have acknowledged writes alone.
+    const isFailed = witnessState === "failed";
+    return {
+      consequence: isFailed
+        ? `Writes are rejected: ${name} can reach neither the other voter nor the witness.`
+        : `Writes are rejected: ${name} cannot reach the other voter, and has not taken over.`,
+      cause:
+        `${isFailed ? "Fix the witness, or start" : "If this lasts, start"} the other voter. It may have ` +
+        `continued alone, and forcing ${name} to continue would then lose its writes.`,
+    };
+  }
   if (!status.hasLeader && connectedVoters < quorum) {
     const names = status.otherMembers.map((member) => member.name).sort();
     return {
