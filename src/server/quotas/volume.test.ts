@@ -40,6 +40,14 @@ test("the reserve is one file without a name, and closing frees it at once", () 
   expect([disk.usedBytes, disk.openCount, volume.reservedBytes]).toEqual([0, 1, 0]);
 });
 
+test("the reserve of an earlier process is removed, even if the disk has no room for a new one", () => {
+  const disk = new SizedDisk(10 * MIB);
+  disk.open("/data/reserve.tmp").preallocate(10 * MIB);
+  const parts = { disk, clock: new SimClock(), ownBytes: () => 0 };
+  new Volume("database", "/data", parts).measure(5 * MIB);
+  expect([...disk.names]).toEqual([]);
+});
+
 test("a file gets what it lacks from the reserve, until that is empty", () => {
   const { file, volume, measure } = setup(10);
   measure(5.5);

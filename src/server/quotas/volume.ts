@@ -28,6 +28,7 @@ const STEP_BYTES = 512 * 1024;
 /** Largest allocation of a trial, and the most that the reserve keeps beyond its need. */
 const LARGE_BYTES = 64 << 20;
 const TRIAL_INTERVAL_MS = 1000;
+const RESERVE_NAME = "reserve.tmp";
 
 export class Volume {
   readonly name: "database" | "log";
@@ -48,6 +49,9 @@ export class Volume {
     this.name = name;
     this.directory = directory;
     this.#parts = parts;
+    // A power failure can bring back the name of an earlier reserve, which a trial may have grown to fill the disk.
+    const path = `${directory}/${RESERVE_NAME}`;
+    if (parts.disk.exists(path)) attempt(() => parts.disk.remove(path));
   }
 
   /** Space that the member can still use, including its reserve. */
@@ -133,7 +137,7 @@ export class Volume {
     const { disk } = this.#parts;
     const error = attempt(() => {
       if (this.#reserve === null) {
-        this.#reserve = disk.open(`${this.directory}/reserve.tmp`, { create: true });
+        this.#reserve = disk.open(`${this.directory}/${RESERVE_NAME}`, { create: true });
         disk.remove(this.#reserve.path);
       }
       if (sizeBytes < this.#reservedBytes) this.#reserve.truncate(sizeBytes);

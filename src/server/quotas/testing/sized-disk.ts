@@ -53,6 +53,10 @@ export class SizedDisk {
     };
   }
 
+  exists(path) {
+    return this.names.has(path);
+  }
+
   remove(path) {
     this.names.delete(path);
   }
