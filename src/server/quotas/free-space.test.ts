@@ -40,7 +40,7 @@ test.each([
 });
 
 test("a disk that reports nothing is one volume", () => {
-  const { free } = setup("/wal", {});
+  const { free } = setup("/wal", { exists: () => false });
   free.readInBackground(() => {});
   expect([free.volumes.length, free.leastBytes()]).toEqual([1, Infinity]);
 });
