@@ -18,6 +18,9 @@ export function normalOutput(text: string): string {
 const OWN_COMMANDS =
   /^ {2}(?:config|copy|diff|doctor|export|history|import|migrate|move|quota|replace|search|top|undelete) .*\n/gm;
 
+/** The reference may be a release of etcdctl that still prints the term twice (etcd#22207). */
+const REPEATED_TERM = /(?<="RaftIndex" : .*\n)"RaftTerm" : .*\n/g;
+
 /** Members are listed in the order of their ids, which are others in each cluster. */
 function sortMembers(_line: string, members: string): string {
   return `ETCD_INITIAL_CLUSTER="${members.split(",").toSorted().join(",")}"`;
@@ -26,6 +29,7 @@ function sortMembers(_line: string, members: string): string {
 function normalLines(text: string): string {
   return text
     .replace(OWN_COMMANDS, "")
+    .replace(REPEATED_TERM, "")
     .replace(/ETCD_INITIAL_CLUSTER="(.*)"/g, sortMembers)
     .split("\n")
     .map(normalLine)
@@ -38,7 +42,7 @@ function normalLine(line: string): string {
   if (line.startsWith('{"level":')) return normalLogLine(line);
   return (
     line
-      .replace(/\b3\.(?:5\.30|7\.1)\b/g, "VERSION")
+      .replace(/\b3\.(?:5\.30|7\.\d+)\b/g, "VERSION")
       .replace(/ +VERSION /g, " VERSION ")
       .replace(/API version: 3\.[57]/, "API version: X.Y")
       .replace(/(127\.0\.0\.1|localhost):[0-9]{4,5}/g, "$1:PORT")

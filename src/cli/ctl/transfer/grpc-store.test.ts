@@ -48,7 +48,7 @@ test("a large range is read completely, without counting all of it for each page
     return Number(text.slice(1, 7)) - 100_000 + (text.endsWith("\0") ? 1 : 0);
   };
   let largeCounts = 0;
-  const store = new GrpcStore(null, async ({ key, range_end, limit }) => {
+  const store = new GrpcStore({}, async ({ key, range_end, limit }) => {
     const [start, end] = [position(key), position(range_end)];
     const count = end - start;
     if (count > 20_000) largeCounts++;
