@@ -6,7 +6,7 @@ export function witnessWarnings({ edge, state, memberId }: Member): string[] {
   const view = edge.witness?.view();
   if (view === undefined) return [];
   if (view.holder !== 0n && view.holder !== memberId) {
-    const name = state.membership.member(view.holder)?.name ?? hexId(view.holder);
+    const name = state.membership.member(view.holder)?.name || hexId(view.holder);
     return [
       `Warning: ${name} holds the witness, because it has continued alone. This recovery loses the ` +
         `writes that only ${name} has. If it still has its data, start it instead.`,

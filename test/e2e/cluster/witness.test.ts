@@ -131,7 +131,8 @@ long.test("doctor and recover-quorum name the holder for which a member waits", 
   await expectDiagnosis(cluster, outdated, waits);
   const directory = `--data-dir=${outdated.dataDirectory}`;
   const { text } = await run("util", "recover-quorum", "--dry-run", directory);
-  expect(text).toContain(`Warning: ${holder.name} holds the witness`);
+  // The killed member may not have applied the entry with its peer's name.
+  expect(text).toMatch(new RegExp(`Warning: (${holder.name}|${memberId}) holds the witness`));
   cluster.restart(holder);
   await ready(cluster);
   expect((await ctl(outdated, "get", "alone")).text).toBe("alone\nv\n");

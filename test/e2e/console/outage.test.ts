@@ -236,7 +236,7 @@ describeInBrowser("the console's status", (browser) => {
       ["/load", "requires the root role"],
       ["/access", "requires the root role"],
       ["/archive", "requires the root role"],
-      ["/leases", "There are no leases."],
+      ["/leases", "There are no leases that you may see."],
       ["/keys?key=images/logo", "do not grant permission"],
     ]) {
       await open(path);
