@@ -1,18 +1,20 @@
 // The guides to embedding and Lambda show what their commands print, and their server runs as it stands.
 import { afterEach, beforeEach, expect } from "bun:test";
 import { rmSync, writeFileSync } from "node:fs";
+import { startMember } from "../../../src/client/embed/index.ts";
 import { long } from "../../support/marks.ts";
 import { freePort } from "../../support/reference-etcd.ts";
 import { until } from "../../support/until.ts";
 import { createProject, RUNTIME } from "../../support/user-project.ts";
 import { StoreSite } from "../client/store-site.ts";
 import { blocksIn, commandBlocksOf } from "./command-blocks.ts";
-import { comparableOutput } from "./comparable-output.ts";
+import { comparableOutput, isShownAs } from "./comparable-output.ts";
 import { RESTORE_VARIES } from "./page-steps.ts";
 
 const GUIDE = "docs/guides/embedding.md";
-/** A restore takes its revision from the clock. */
-const VARIES = [...RESTORE_VARIES, /\d{10,}/g, /^reading the archived.*$/gm];
+const LAMBDA = "docs/guides/lambda.md";
+/** A restore takes its revision from the clock, and the size of a store depends on its commits. */
+const VARIES = [/\d{10,}/g, ...RESTORE_VARIES, /^reading the archived.*$/gm, /\d+ B checked/g];
 
 let site;
 beforeEach(() => {
@@ -20,13 +22,16 @@ beforeEach(() => {
 });
 afterEach(() => site[Symbol.asyncDispose]());
 
-async function expectShownOutput(page, words, revision) {
+/** Runs the first command of a page that contains `words`. `own` replaces words that stand for something of the reader's. */
+async function expectShownOutput(page, words, own = {}) {
   const { text, output } = commandBlocksOf(page).find((block) => block.text.includes(words));
-  const line = text.replace("node_modules/.bin/cairn ", "").replace("10m", revision);
+  let line = text.replace("node_modules/.bin/cairn ", "").replace('""', "");
+  for (const [word, value] of Object.entries(own)) line = line.replace(word, value);
   const printed = await site.cairn(line, { ETCDCTL_COMMAND_TIMEOUT: "2m" });
-  expect(comparableOutput(printed, VARIES), printed).toBe(
-    comparableOutput(`${output}\nexit 0`, VARIES),
+  const [actual, shown] = [printed, `${output}\nexit 0`].map((each) =>
+    comparableOutput(each, VARIES),
   );
+  expect(isShownAs(actual, shown) ? shown : actual, printed).toBe(shown);
 }
 
 /** Returns the revision before the damage. */
@@ -39,18 +44,32 @@ async function damageUsers(kv) {
   return revision;
 }
 
-long.test("a directory goes back, and is replaced after its loss", async () => {
+long.test("a directory goes back", async () => {
+  await using kv = await site.open("store", { archive: "s3://bucket/backup" });
+  const own = { "10m": await damageUsers(kv) };
+  await expectShownOutput(GUIDE, "--at 10m --dry-run", own);
+  await expectShownOutput(GUIDE, "--at 10m --yes", own);
+});
+
+long.test("a directory is moved, and is replaced after its loss", async () => {
   {
     await using kv = await site.open("store", { archive: "s3://bucket/backup" });
-    await expectShownOutput(GUIDE, "--at 10m", await damageUsers(kv));
+    await damageUsers(kv);
   }
+  for (const words of ["snapshot save", "--snapshot", " export "])
+    await expectShownOutput(GUIDE, words);
+  await using cluster = await startMember();
+  await expectShownOutput(GUIDE, " import ", { "https://db.example:2379": cluster.url });
   rmSync(site.locate("store"), { recursive: true });
   await expectShownOutput(GUIDE, "--from");
 });
 
-long.test("a shared bucket goes back", async () => {
+long.test("a shared bucket is backed up, goes back, grows and moves", async () => {
   await using kv = await site.open("s3://bucket/store", { shared: true });
-  await expectShownOutput("docs/guides/lambda.md", "--at 10m", await damageUsers(kv));
+  const own = { "10m": await damageUsers(kv) };
+  for (const words of ["verify", " export ", "--at 10m", "config set", " import "]) {
+    await expectShownOutput(LAMBDA, words, own);
+  }
 });
 
 long.test("a new server takes the store over with its first real request", async () => {
