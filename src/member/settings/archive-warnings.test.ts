@@ -47,6 +47,7 @@ test.each([
   [`${ARCHIVE} archive-sync wal-dir=/wal`, "a member with --wal-dir cannot restore itself"],
   ["archive=file:///data/archive data-dir=/data/", "--archive is inside --data-dir"],
   [`${WITNESS} ${ENDPOINT}`, "--archive-endpoint has no effect without --archive"],
+  ["witness=file:///data/witness data-dir=/data", "error: --witness must not be inside --data-dir"],
   [`${WITNESS} in-memory`, "error: --witness and --in-memory cannot"],
   [`${WITNESS} unsafe-no-fsync`, "error: --witness and --unsafe-no-fsync cannot"],
   [`${WITNESS} self-managed`, "error: --witness and --self-managed cannot"],

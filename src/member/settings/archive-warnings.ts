@@ -75,6 +75,6 @@ function isDefault(config: Config, name: string): boolean {
   return "value" in fallback && Bun.deepEquals(fallback.value, config[name as keyof Config]);
 }
 
-function isInside(path: string, directory: string): boolean {
+export function isInside(path: string, directory: string): boolean {
   return `${resolve(path)}${sep}`.startsWith(`${resolve(directory)}${sep}`);
 }
