@@ -1031,7 +1031,12 @@ test.each([
     /^witness risk .*no mark[^\n]*mount the same share[^\n]*$/,
   ],
   ["the follower catches up", HELD_BY_2, HELD_BY_2, /^witness risk Only m2 [^\n]*$/],
-  ["the holder is alone", null, HELD_BY_2, /^members fault m1 .*\nwitness risk Only m2 [^\n]*$/],
+  [
+    "the holder is alone",
+    null,
+    HELD_BY_2,
+    /^members fault m1 .*\nwitness risk Only m2 .*the cluster accepts writes[^\n]*$/,
+  ],
   [
     "the holder is down",
     { ...HELD_BY_2, leader: 0n },

@@ -22,6 +22,15 @@ export function quorumSize(facts: ClusterFacts): number {
   return isAlone ? 1 : Math.floor(voters(facts).length / 2) + 1;
 }
 
+/** Returns the sentence that follows a warning about the next failure, or nothing if writes already fail. */
+export function stillWritableText(facts: ClusterFacts): string {
+  const isRejecting = reporting(facts).some(
+    ({ report }) => report.failsWrites || report.isDiskFull || report.isMemoryFull,
+  );
+  const acceptsWrites = facts.hasQuorum === true && facts.alarms?.length === 0 && !isRejecting;
+  return acceptsWrites ? " Until then, the cluster accepts writes." : "";
+}
+
 /** Returns whether a member responds, or the cluster reports that it does. */
 export function isRunning(member: MemberFacts, { downIds }: ClusterFacts): boolean {
   const { id, problem, report } = member;

@@ -2,7 +2,13 @@
 import type { Management } from "../../api/answers/index.ts";
 import { rebuildAdvice } from "../../base/recovery-advice.ts";
 import type { ClusterFacts } from "./cluster-facts.ts";
-import { isRunning, quorumSize, runningVoterCount, voters } from "./connectivity.ts";
+import {
+  isRunning,
+  quorumSize,
+  runningVoterCount,
+  stillWritableText,
+  voters,
+} from "./connectivity.ts";
 import type { Finding } from "./finding.ts";
 import { isolationFindings } from "./isolation.ts";
 import { type ClusterCheck, namesOf, reporting } from "./member-check.ts";
@@ -10,15 +16,6 @@ import { hasPeerFinding } from "./peer-checks.ts";
 import { CHECK_PEER_URLS, hasKnownCause } from "./replication-checks.ts";
 import { RECOVER_QUORUM, recoveryAdvice, survivorOf } from "./self-managed-checks.ts";
 import { witnessWaitOf } from "./witness-checks.ts";
-
-const STILL_WRITABLE = " Until then, the cluster accepts writes.";
-
-function acceptsWrites(facts: ClusterFacts): boolean {
-  const isRejecting = reporting(facts).some(
-    ({ report }) => report.failsWrites || report.isDiskFull || report.isMemoryFull,
-  );
-  return facts.hasQuorum === true && facts.alarms?.length === 0 && !isRejecting;
-}
 
 function shortfallText(alive: number, all: number): string {
   return `Only ${alive} of ${all} voting members respond, and a quorum requires ${Math.floor(all / 2) + 1}.`;
@@ -101,7 +98,7 @@ function quorumFindings(facts: ClusterFacts): Finding[] {
   const condition = facts.downIds === undefined ? "if the rest are down, " : "";
   const what =
     `${alive} of ${all} voting members respond: ${condition}one more ` +
-    `failure will cause quorum loss and stop all writes.${acceptsWrites(facts) ? STILL_WRITABLE : ""}`;
+    `failure will cause quorum loss and stop all writes.${stillWritableText(facts)}`;
   const remedy = "Bring the missing members back before you stop or restart any other member.";
   return [{ severity: "risk", what, remedy, isSymptom: true }];
 }

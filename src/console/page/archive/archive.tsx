@@ -1,6 +1,5 @@
 /** Shows earlier states, and how to restore them. */
 import { Findings } from "../overview/findings.tsx";
-import { Command } from "../parts/command.tsx";
 import { Shown } from "../parts/states.tsx";
 import { ARCHIVE_EVERY_MS, readArchive } from "../state/archive.ts";
 import { type Cluster, useCluster } from "../state/cluster.ts";
@@ -9,6 +8,7 @@ import { useConnection } from "../state/status.ts";
 import { useData } from "../state/use-data.ts";
 import { countText, spanText } from "../text/format.ts";
 import { Copy } from "./copy.tsx";
+import { LiveRestore } from "./live-restore.tsx";
 import { Moments } from "./moments.tsx";
 
 /** A healthy archive has uploaded a write within this time. */
@@ -119,7 +119,7 @@ function NoArchive() {
         Start the members with <code>--archive s3://bucket/prefix</code> or{" "}
         <code>--archive file:///directory</code> to enable point-in-time recovery.
       </p>
-      <Command
+      <LiveRestore
         purpose="This command restores the running cluster from a snapshot:"
         text="cairn ctl restore --snapshot FILE"
       />

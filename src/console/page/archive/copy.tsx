@@ -7,6 +7,7 @@ import { Command, InlineCommand } from "../parts/command.tsx";
 import { Moment } from "../parts/moment.tsx";
 import { contains, type Range, type Timeline } from "../state/archive.ts";
 import { commandTime, countText, exactTime, spanText } from "../text/format.ts";
+import { LiveRestore } from "./live-restore.tsx";
 
 type Proof = NonNullable<Timeline["lastProof"]>;
 type Mark = NonNullable<Timeline["oldest"]>;
@@ -131,7 +132,7 @@ function Chooser({ address, timeline, ranges, newest }: ChooserProps) {
       </p>
       {isRestorable ? (
         <>
-          <Command
+          <LiveRestore
             purpose="This command rolls back every key of the running cluster, after a preview and a confirmation:"
             text={`cairn ctl restore --at ${chosen === null ? newest.revision : at}`}
           />
