@@ -39,6 +39,8 @@ export interface Timeline {
   readonly parentEpoch: number;
   /** False if clients had changed nothing since the cluster was restored, or since it last archived. */
   readonly hasChanges?: boolean;
+  /** Set if `restore --create` began the cluster, which serves no keys until a restore has finished. */
+  readonly isForRestore?: boolean;
 }
 
 /** Record that a timeline became the current one. */
@@ -119,7 +121,11 @@ export function encodeTimeline(timeline: Timeline): Uint8Array {
   const settings = replay && rowOfSettings(replay);
   const identity = [timeline.origin, timeline.id, timeline.creator, timeline.parentEpoch];
   const row = [clusterId, wallMs, parent, first, settings, isComplete, ...identity];
-  return encodeCbor([...row, timeline.hasChanges ?? true]);
+  return encodeCbor([
+    ...row,
+    timeline.hasChanges ?? true,
+    ...(timeline.isForRestore ? [true] : []),
+  ]);
 }
 
 export function decodeTimeline(name: string, content: Uint8Array): Timeline {
@@ -141,7 +147,8 @@ export function decodeTimeline(name: string, content: Uint8Array): Timeline {
       number?,
     ];
     const begun = { clusterId, wallMs, parent, start: { index, term, digest }, replay, isComplete };
-    return { ...begun, origin, id, creator, parentEpoch, hasChanges: row[10] !== false };
+    const [hasChanges, isForRestore] = [row[10] !== false, row[11] === true];
+    return { ...begun, origin, id, creator, parentEpoch, hasChanges, isForRestore };
   });
 }
 

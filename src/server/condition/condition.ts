@@ -43,7 +43,8 @@ export interface Condition {
 
 const errAwaitingRestore = new EtcdError(
   GrpcCode.FailedPrecondition,
-  `etcdserver: ${AWAITING_RESTORE}, and serves no keys until \`cairn ctl restore\` has run`,
+  `etcdserver: ${AWAITING_RESTORE}, and serves no keys until \`cairn ctl restore\` has run; ` +
+    "if `restore --create` was interrupted, repeat it",
 );
 
 /** Every request reads the condition, so the usual one is not allocated. */

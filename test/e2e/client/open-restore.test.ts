@@ -1,8 +1,11 @@
 // `restore` and `import` on the locations of `open`.
 import { afterEach, beforeEach, expect, test } from "bun:test";
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
+import { attachTool } from "../../../src/client/embed/tool.ts";
+import { WAIT_MS } from "../../support/limits.ts";
 import { long } from "../../support/marks.ts";
-import { contentOf, StoreSite } from "./store-site.ts";
+import { repositoryDirectory } from "../../support/reference.ts";
+import { contentOf, failureOf, StoreSite } from "./store-site.ts";
 
 const BUCKET = "s3://bucket/store";
 const UNDO = "To undo the restore, run: ";
@@ -76,6 +79,18 @@ long.describe("restore --at", () => {
   });
 });
 
+test("a directory serves no keys until an interrupted --create is repeated", async () => {
+  await site.write("source", {}, { a: "1" });
+  await site.ctl("source", "snapshot save source.db");
+  // This is all that the command does before it sends its source.
+  const creation = { creates: true, flags: { "await-restore": "true" } };
+  const tool = [`${repositoryDirectory}/dist/cairn`];
+  await (await attachTool(site.locate("new"), tool, WAIT_MS, creation)).release();
+  expect(await failureOf(site.write("new", {}, { b: "2" }))).toContain("restore --create");
+  expect(await site.ctl("new", "restore --snapshot=source.db --create --yes")).toEndWith("exit 0");
+  expect(await site.write("new", {}, { c: "3" })).toBe("a=1,c=3");
+});
+
 long.describe("--create", () => {
   test("leaves nothing behind if the source is unusable", async () => {
     await using kv = await site.open("source", { user: "root", password: "secret" });
@@ -104,6 +119,19 @@ long.describe("--create", () => {
       }
     }
   }, 300_000);
+
+  test("leaves a bucket that serves no keys if it fails, until it is repeated", async () => {
+    await site.write("source", {}, { a: "1" });
+    await site.ctl("source", "snapshot save source.db");
+    const line = "restore --snapshot=source.db --create --yes";
+    site.bucket.onRequest = (kind, { url }) =>
+      kind === "PUT" && url.includes("/images/") ? new Response("", { status: 403 }) : undefined;
+    expect(await site.ctl(BUCKET, line)).toEndWith("exit 1");
+    site.bucket.onRequest = () => {};
+    expect(await failureOf(site.write(BUCKET, {}, { b: "2" }))).toContain("restore --create");
+    expect(await site.ctl(BUCKET, line)).toEndWith("exit 0");
+    expect(await site.write(BUCKET, {}, { c: "3" })).toBe("a=1,c=3");
+  });
 
   test("is needed to create a store, and moves one through every location", async () => {
     await site.write("first", {}, { a: "1" });
