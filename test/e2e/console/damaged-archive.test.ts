@@ -57,7 +57,6 @@ describeInBrowser("the console with a failing archive", (browser) => {
     await Promise.all([leader.kill(), other.kill()]);
     await tab.see("It is unknown whether the latest writes are archived");
     await tab.see(/the other members are m\d, m\d.*recover-quorum/);
-    await tab.see("The running cluster can be restored once it has a leader again.");
     await tab.checkView("archive-no-quorum");
     expect((await (await fetch(`${url}/cluster`)).json()).archive.lagSeconds).toBeNull();
     expect(await (await fetch(`${url}/metrics`)).text()).toContain(
@@ -66,6 +65,10 @@ describeInBrowser("the console with a failing archive", (browser) => {
     expect(await run("ctl", `--endpoints=${url}`, "doctor")).toContain(
       "unknown whether the latest writes",
     );
+    rmSync(directory);
+    renameSync(`${directory}.away`, directory);
+    await tab.page.reload();
+    await tab.see("The running cluster can be restored once it has a leader again.");
   }, 180_000);
 
   test.each(["empty", "truncated"])(
