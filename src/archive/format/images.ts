@@ -17,7 +17,7 @@ export interface StoredImage extends StoredFile {
   readonly partBytes: number;
   /** See `Base.salt`. */
   readonly salt: Uint8Array;
-  /** The most by which the restore raises the revision. */
+  /** The most by which the restore raises the revision, apart from a jump to an announced revision. */
   readonly revisionGap: number;
 }
 

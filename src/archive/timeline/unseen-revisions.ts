@@ -38,10 +38,10 @@ export async function unseenRevisions(archive: ArchiveFiles, end: Position): Pro
 /** Records a revision to which a member is about to jump, because it may serve before that entry is archived. */
 export async function announceRevision(
   { store }: ArchiveFiles,
-  timeline: string,
+  clusterId: bigint,
   revision: number,
 ): Promise<void> {
-  await store.create(revisionName(clusterOf(timeline), revision), EMPTY_BYTES);
+  await store.create(revisionName(clusterId, revision), EMPTY_BYTES);
 }
 
 /** Returns the distance from the end of a timeline to the highest announced revision; 0 if the log has reached it. */

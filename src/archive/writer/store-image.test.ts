@@ -11,7 +11,7 @@ test("the manifest of an image has the part size that a memory limit has chosen"
   const bytes = new Uint8Array(600_000).fill(1);
   disk.makeDirectory("/data");
   disk.open("/data/image", { create: true }).writeAt(bytes, 0, bytes.length, 0);
-  const upload = { clusterId: 5n, id: "ff", disk, path: "/data/image", revisionGap: 0 };
+  const upload = { clusterId: 5n, id: "ff", disk, path: "/data/image", revision: 0 };
   await storeImage(files, { ...upload, memoryLimitBytes: 128 << 20 });
 
   const prefix = imagePrefix(5n, "ff");

@@ -1,10 +1,12 @@
 /** Stores the image of a restore, which must be in the archive before its log entry is proposed. */
 import type { Disk } from "../../io/index.ts";
+import { RESTORE_MARGIN_REVISIONS } from "../../state/machine/index.ts";
 import type { ArchiveFiles } from "../format/archive-files.ts";
 import { bufferSizes } from "../format/buffer-sizes.ts";
 import { ObjectKind } from "../format/envelope.ts";
 import { encodeImage } from "../format/images.ts";
 import { imageManifestName, imagePartName, imagePrefix } from "../format/names.ts";
+import { announceRevision } from "../timeline/unseen-revisions.ts";
 import { FileUploader } from "./file-uploader.ts";
 
 export interface ImageUpload {
@@ -12,8 +14,8 @@ export interface ImageUpload {
   readonly id: string;
   readonly disk: Disk;
   readonly path: string;
-  /** See `StoredImage.revisionGap`. */
-  readonly revisionGap: number;
+  /** Revision after the restore, unless the cluster is by then within the margin of it. */
+  readonly revision: number;
   readonly memoryLimitBytes?: number;
   /** Called often, with a fraction from 0 to 1. It may throw to abandon the upload. */
   readonly onProgress?: (fraction: number) => void;
@@ -22,7 +24,7 @@ export interface ImageUpload {
 /** Throws ObjectStoreError, DiskError. */
 export async function storeImage(
   archive: ArchiveFiles,
-  { clusterId, id, disk, path, revisionGap, memoryLimitBytes, onProgress }: ImageUpload,
+  { clusterId, id, disk, path, revision, memoryLimitBytes, onProgress }: ImageUpload,
 ): Promise<void> {
   const prefix = imagePrefix(clusterId, id);
   const uploader = new FileUploader(archive, archive.clock, bufferSizes(memoryLimitBytes));
@@ -37,6 +39,8 @@ export async function storeImage(
     const { sizeBytes, digests } = await uploader.upload({ totalBytes, readAt }, salt, (digest) =>
       imagePartName(prefix, digest),
     );
+    // A gap is skipped by every takeover in the next hour, but an announced revision only until the log has reached it.
+    await announceRevision(archive, clusterId, revision);
     const wallMs = archive.clock.wallMs();
     const manifest = encodeImage({
       wallMs,
@@ -44,7 +48,7 @@ export async function storeImage(
       partBytes: uploader.partBytes,
       salt,
       digests,
-      revisionGap,
+      revisionGap: RESTORE_MARGIN_REVISIONS,
     });
     await uploader.create(ObjectKind.image, imageManifestName(prefix), manifest);
   } finally {

@@ -5,6 +5,7 @@ import {
   ArchiveProblem,
   announceRevision,
   beginEpoch,
+  clusterOf,
   findEnd,
   isArchiveError,
   isLeftBehind,
@@ -149,7 +150,7 @@ export async function takeTimeline(
   try {
     await archive.prepare();
     for (const each of lineage) await withdrawAllStops(archive, each);
-    await announceRevision(archive, timeline, revision + revisionBump);
+    await announceRevision(archive, clusterOf(timeline), revision + revisionBump);
     const claim = { keepsRevision: !restores, token, check };
     if (self !== null) {
       const waking = { self, claim, confirm: async (): Promise<void> => {} };

@@ -5,12 +5,12 @@ import { RESTORE_REVISION_MAX } from "../../state/machine/index.ts";
 import { prepare, request } from "./testing/prepared-restore.ts";
 
 test.each([5, 7e9])(
-  "the archived gap covers a restore with the minimum revision %d",
+  "the archive learns the revision of a restore with the minimum revision %d",
   async (minRevision) => {
-    const gaps: number[] = [];
+    const revisions: number[] = [];
     const { world, id } = await prepare({
       restore: () => Promise.reject(new Error("the source is an upload")),
-      storeImage: async ({ revisionGap }) => void gaps.push(revisionGap),
+      storeImage: async ({ revision }) => void revisions.push(revision),
       removeImage: async () => {},
     });
     const { store } = world.member.state;
@@ -19,7 +19,7 @@ test.each([5, 7e9])(
     const { mod_revision } = decodeKeyValue(store.recordAt(utf8("a"), store.revision()));
     expect(mod_revision).toBe(Math.max(before + 1e9, minRevision));
     expect(store.revision()).toBe(mod_revision + 2);
-    expect(gaps).toEqual([store.revision() - before]);
+    expect(revisions).toEqual([store.revision()]);
   },
 );
 
