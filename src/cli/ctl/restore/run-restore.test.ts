@@ -62,6 +62,24 @@ test.each([
   );
 });
 
+test("a cluster that awaits a restore rejects a source that was never written to", async () => {
+  const empty = `--snapshot=${work}/empty.db`;
+  await using other = await startControlMember();
+  await succeed(other, `snapshot save ${work}/empty.db`, `restore ${empty} --yes`);
+  await using member = await startControlMember("--await-restore");
+  const { code, stderr } = await member.run(`cairn restore ${empty} --yes`);
+  expect([code, stderr]).toEqual([1, expect.stringContaining("no key was ever written")]);
+  expect((await member.run("cairn put a b")).stderr).toContain("--await-restore");
+  await succeed(member, `restore ${empty} --create --yes`, "put a b");
+});
+
+test("the undo of a restore names --keep-leases only if leases were dropped", async () => {
+  await using member = await startControlMember(`--archive=file://${work}/own`, "--archive-sync");
+  const line = `restore ${SNAPSHOT} --yes`;
+  expect(await succeed(member, "lease grant 600", line)).toEndWith("add --keep-leases.\n");
+  expect(await succeed(member, line)).toMatch(/To undo the restore, run: .*\n$/);
+});
+
 test("--create fills an empty store, but never replaces keys", async () => {
   await using member = await startControlMember();
   const line = `restore ${SNAPSHOT} --create --yes`;
