@@ -26,6 +26,8 @@ export class StoreCore {
   revision = 1;
   /** Last compacted revision; -1 before the first compaction. */
   compactRevision = -1;
+  /** Latest revision that may have many changes or bytes. The sizes of loaded revisions are not known. */
+  largeRevision = 0;
   /** True once the database has another state. Only data in memory may then be read here. */
   isReplaced = false;
   /** Compact revision when the first segment of the checkpoint's file was written, or NaN. */
@@ -63,6 +65,7 @@ export class StoreCore {
     const core = new StoreCore(database, this.index);
     core.revision = this.revision;
     core.compactRevision = this.compactRevision;
+    core.largeRevision = this.largeRevision;
     return core;
   }
 

@@ -29,6 +29,9 @@ const NONE: ChangeEvent[] = [];
 /** Beyond these limits, watchers read the revision from the database rather than from memory. */
 const EVENTS_MAX = 1000;
 const EVENT_BYTES_MAX = 4 << 20;
+/** Beyond these limits, a revision is not cheap to read for a watcher that resumes before it. */
+const SMALL_CHANGES_MAX = 16;
+const SMALL_BYTES_MAX = 16 << 10;
 /** Number of keys that a delete looks up before it changes the index. */
 const DELETE_BATCH_COUNT = 128;
 /** Cost of one change in the index and the tree, in addition to its bytes. */
@@ -172,6 +175,8 @@ export class StoreTransaction {
       return this.#core.revision;
     }
     this.#core.revision = this.#main;
+    if (this.changeCount > SMALL_CHANGES_MAX || this.#changedBytes > SMALL_BYTES_MAX)
+      this.#core.largeRevision = this.#main;
     this.#core.hasOpenChanges = false;
     this.#ended({ revision: this.#main, events: this.#events, span: this.#span });
     return this.#main;
