@@ -175,6 +175,16 @@ test("an import skips a key whose deadline has passed", async () => {
   expect(outcomesOf(plan)).toBe("gone");
 });
 
+test.each([
+  ["deadline", 1],
+  ["ended", 0],
+])("a skipped key of an import is overdue only by its deadline: %s", async (kind, overdue) => {
+  const store = storeWith({});
+  store.wallMs = () => KINDS.deadline.expiry.deadlineMs;
+  const plan = await planTransfer(store, await importOf(storeWith({ "a/1": [kind] })));
+  expect(await applyTransfer(store, plan)).toMatchObject({ counts: { gone: 1 }, overdue });
+});
+
 test("a key without a lease is in no queue, and each lease is read once", async () => {
   const store = storeWith({ "a/undefined": ["data"], "a/1": ["timer"], "a/2": ["timer"] });
   using reads = spyOn(store, "leaseState");

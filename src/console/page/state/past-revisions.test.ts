@@ -3,8 +3,8 @@ import { expect, spyOn, test } from "bun:test";
 
 // The page reads its address while its modules load.
 globalThis.location = { search: "", pathname: "/console" };
-const modules = Promise.all([import("./keys.ts"), import("./archive.ts")]);
-const [{ readableRevision }, { contains }] = await modules.finally(() => {
+const modules = Promise.all([import("./keys.ts"), import("./archive.ts"), import("./past.ts")]);
+const [{ readableRevision }, { contains }, { changesSince }] = await modules.finally(() => {
   delete globalThis.location;
 });
 
@@ -34,4 +34,14 @@ test.each([
   for (const at of Object.values(mark(point))) {
     expect([mark(4), null].map((to) => contains({ from: mark(2), to }, at))).toEqual(expected);
   }
+});
+
+test.each(["earlier", "current"])("keys are not compared if the %s list is cut", async (cut) => {
+  // A member also ends a page at a number of bytes, so a short one can be incomplete.
+  using _ = spyOn(globalThis, "fetch").mockImplementation(async (url) => {
+    const isCut = url.includes("revision=") === (cut === "earlier");
+    const entries = (isCut ? ["a"] : ["a", "b"]).map((key) => ({ key, revision: 2 }));
+    return Response.json({ entries, next: isCut ? "/kv/?list=json&after=a" : undefined });
+  });
+  await expect(changesSince("", 5)).rejects.toThrow("cannot compare");
 });

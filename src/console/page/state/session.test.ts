@@ -34,3 +34,32 @@ test.each([
     for (const key in globals) delete globalThis[key];
   }
 });
+
+test.each([
+  ["ann", true],
+  ["bob", false],
+])("if the member reports %s, a tab keeps the drafts of ann: %p", async (user, isKept) => {
+  const stored = Object.create({
+    getItem: (key) => stored[key],
+    setItem: (key, value) => (stored[key] = value),
+    removeItem: (key) => delete stored[key],
+  });
+  const globals = {
+    location: { search: "", pathname: "/console", replace() {} },
+    document: { body: { replaceChildren() {} } },
+    sessionStorage: stored,
+  };
+  Object.assign(globalThis, globals);
+  try {
+    const { ROOT } = await import("./address.ts");
+    stored[`cairn ${ROOT} owner`] = JSON.stringify({ user: "ann" });
+    stored[`cairn ${ROOT} draft`] = "{}";
+    const { confirmUser, session } = await import(`./session.ts?${user}`);
+    confirmUser(user);
+    expect([session().state, Object.keys(stored).length]).toEqual(
+      isKept ? ["open", 2] : ["closed", 0],
+    );
+  } finally {
+    for (const key in globals) delete globalThis[key];
+  }
+});
