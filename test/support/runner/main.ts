@@ -23,7 +23,7 @@ import { buildIfChanged } from "./build.ts";
 import { keepLogs } from "./member-logs.ts";
 import { findTestFiles, PHASES } from "./phases.ts";
 import { formatDurations, parseReport, type TestResult } from "./report.ts";
-import { summarize } from "./summary.ts";
+import { selectedResults, summarize } from "./summary.ts";
 
 const args = process.argv.slice(2);
 const isComplete = args.includes("--complete");
@@ -107,6 +107,6 @@ const kept = join(repositoryDirectory, ".test-logs", new Date().toISOString().re
 for (const folder of keepLogs(env.CAIRN_TEST_LOGS, failedFiles, kept)) {
   console.log(`logs of the members: ${folder}`);
 }
-const { lines, hasFailed } = summarize(results, isComplete);
+const { lines, hasFailed } = summarize(selectedResults(results, bunFlags), isComplete);
 console.log(lines.join("\n"));
 if (hasFailed) process.exitCode = 1;

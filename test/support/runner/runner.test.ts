@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { repositoryDirectory } from "../reference.ts";
 import { findTestFiles, PHASES } from "./phases.ts";
 import { parseReport } from "./report.ts";
-import { summarize } from "./summary.ts";
+import { selectedResults, summarize } from "./summary.ts";
 
 test.each([
   ["src/raft/random-cluster.test.ts", "deterministic"],
@@ -56,6 +56,16 @@ test.each([
   ["a [needs CAIRN_REFUSALS_OF_ETCD]", false],
 ])("a complete run that skips %p fails: %p", (name, hasFailed) => {
   expect(summarize([{ file: "f", name, outcome: "skipped" }], true)).toMatchObject({ hasFailed });
+});
+
+test.each([
+  [["-t", "a"], "1 passed, 0 failed, 1 skipped"],
+  [["--test-name-pattern=a"], "1 passed, 0 failed, 1 skipped"],
+  [["--timeout=1"], "1 passed, 1 failed, 1 skipped"],
+])("with %j, a test that was left out counts as follows: %s", (flags, expected) => {
+  const outcomes = Object.entries({ a: "passed", b: "skipped", "a [long]": "skipped" });
+  const results = outcomes.map(([name, outcome]) => ({ file: "f", name, outcome }));
+  expect(summarize(selectedResults(results, flags), false).lines.at(-1)).toEndWith(expected);
 });
 
 const MARKED_TESTS = `

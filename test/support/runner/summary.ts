@@ -11,6 +11,14 @@ function isOptional(requirement: string): boolean {
   return ["CAIRN_REFUSALS_OF_ETCD", "ext4 or XFS", "control groups"].includes(requirement);
 }
 
+/** Removes the tests that a pattern in `bunFlags` has left out, because Bun reports them as skipped. */
+export function selectedResults(results: readonly TestResult[], bunFlags: readonly string[]) {
+  if (!bunFlags.some((flag) => /^(-t|--test-name-pattern)/.test(flag))) return results;
+  return results.filter(
+    ({ name, outcome }) => outcome !== "skipped" || / \[(long\]|needs )/.test(name),
+  );
+}
+
 /** Counts the results. A skipped test counts as failed if it has no mark, or if a complete run should have run it. */
 export function summarize(results: readonly TestResult[], isComplete: boolean) {
   const counts = { passed: 0, failed: 0, long: 0, lacking: 0 };
