@@ -1,0 +1,14 @@
+import { expect, test } from "bun:test";
+import { silentLogger } from "../io/index.ts";
+import { memberOptions } from "./options-of-config.ts";
+import { makeConfig, noGivenFlags } from "./settings/index.ts";
+
+test.each([
+  ["", undefined],
+  ["s3://bucket/pair", expect.stringContaining("http://127.0.0.1:1/bucket/pair")],
+])("--witness=%s gives the member its store at --archive-endpoint", (witness, location) => {
+  const { config } = makeConfig(noGivenFlags());
+  const given = { ...config, witness, "archive-endpoint": "http://127.0.0.1:1" };
+  const log = { ...silentLogger, named: () => silentLogger };
+  expect(memberOptions(given, log, undefined, {}).witness?.location()).toEqual(location);
+});
