@@ -73,6 +73,16 @@ test("a cluster that awaits a restore rejects a source that was never written to
   await succeed(member, `restore ${empty} --create --yes`, "put a b");
 });
 
+test("a server that restarts without --await-restore begins empty", async () => {
+  const directory = `--data-dir=${work}/awaiting`;
+  {
+    await using member = await startControlMember(directory, "--await-restore");
+    expect((await member.run("cairn put a b")).stderr).toContain("--await-restore");
+  }
+  await using member = await startControlMember(directory);
+  await succeed(member, "put a b");
+});
+
 test("the undo of a restore names --keep-leases only if leases were dropped", async () => {
   await using member = await startControlMember(`--archive=file://${work}/own`, "--archive-sync");
   const line = `restore ${SNAPSHOT} --yes`;
