@@ -91,6 +91,8 @@ export class Cluster<OwnHost extends Host = Host> {
   readonly #options: ClusterOptions;
   /** Client URLs of all members. */
   readonly urls: string[] = [];
+  /** The URL for HTTP of each member that has a separate one, by its client URL. */
+  readonly #httpUrls = new Map<string, string>();
   /** The value of --initial-cluster. */
   #initial = "";
   #leader = 0;
@@ -142,6 +144,11 @@ export class Cluster<OwnHost extends Host = Host> {
 
   get target(): Target {
     return { endpoints: [this.url], tls: this.#clientTls(), token: null, dialTimeoutMs: 30_000 };
+  }
+
+  /** Returns the URL at which the member with this client URL serves metrics, health checks and the gateway. */
+  httpUrlOf(url: string): string {
+    return this.#httpUrls.get(url) ?? url;
   }
 
   /** Position of the leader in `urls` and `pids`. */
@@ -251,10 +258,15 @@ export class Cluster<OwnHost extends Host = Host> {
 
   /** Ends a member if it is still running, starts it again, and waits until all members serve. */
   async restart(at: number, signal: "SIGKILL" | "SIGTERM" = "SIGKILL"): Promise<void> {
+    await this.respawn(at, signal);
+    await this.findLeader();
+  }
+
+  /** Like `restart`, but sends no request, and so does not wait until the member serves. */
+  async respawn(at: number, signal: "SIGKILL" | "SIGTERM" = "SIGKILL"): Promise<void> {
     this.#children[at]!.signal(signal);
     await this.#children[at]!.exited;
     this.#children[at] = this.#launchers[at]!();
-    await this.findLeader();
   }
 
   /** Stops the leader last, so that it does not wait for a successor that is stopping too. */
@@ -290,7 +302,11 @@ export class Cluster<OwnHost extends Host = Host> {
     const scheme = this.certificates === null ? "http" : "https";
     const urlAt = async (address = "127.0.0.1") => `${scheme}://${address}:${await freePort()}`;
     const host = this.hostOf(at);
-    return { client: await urlAt(host?.clientAddress), peer: await urlAt(host?.peerAddress) };
+    const client = await urlAt(host?.clientAddress);
+    // If one TLS port serves both protocols, etcd passes gRPC through Go's HTTP server, which is much slower.
+    if (this.kind === "etcd" && this.certificates !== null)
+      this.#httpUrls.set(client, await urlAt(host?.clientAddress));
+    return { client, peer: await urlAt(host?.peerAddress) };
   }
 
   #spawn(at: number, client: string, peer: string, clusterFlags: readonly string[]): MemberProcess {
@@ -299,6 +315,7 @@ export class Cluster<OwnHost extends Host = Host> {
     const flags = [
       ...["--name", name, "--data-dir", join(this.directory, name), "--log-level", "error"],
       ...["--listen-client-urls", client, "--advertise-client-urls", client],
+      ...(this.#httpUrls.has(client) ? ["--listen-client-http-urls", this.httpUrlOf(client)] : []),
       ...["--listen-peer-urls", peer, "--initial-advertise-peer-urls", peer],
       ...["--quota-backend-bytes", String(quotaBytes), ...clusterFlags, ...this.#secureFlags()],
       ...(this.#options.flags ?? []),
@@ -357,7 +374,12 @@ export class Cluster<OwnHost extends Host = Host> {
     const tls = this.certificates === null ? {} : { tls: this.#clientTls() };
     // etcd accepts connections while it starts, but does not respond until it has caught up.
     const signal = AbortSignal.timeout(RETRY_LIMIT_MS);
-    const answer = await fetch(url + path, { ...options, ...tls, signal, timeout: false });
+    const answer = await fetch(this.httpUrlOf(url) + path, {
+      ...options,
+      ...tls,
+      signal,
+      timeout: false,
+    });
     const text = await answer.text();
     if (!answer.ok) throw new Error(`${path}: ${text}`);
     return JSON.parse(text);

@@ -13,7 +13,7 @@ import type { Cluster } from "./cluster.ts";
 import { memoryOf } from "./everyday.ts";
 import { checked, type Figures, keyAt } from "./load.ts";
 
-export const MINUTES = 3;
+export const MINUTES = 2;
 const RATE_PER_SECOND = 100;
 const WARM_UP_PUTS = 30_000;
 const SETTLE_MS = 6000;
@@ -72,7 +72,9 @@ async function maintain(
   for (let tick = 1; tick < ticks; tick++) {
     await Bun.sleep(Math.max(0, startMs + tick * tickMs - performance.now()));
     const paths = [tick % 2 === 0 && "/readyz", tick % 3 === 0 && "/metrics"].filter(Boolean);
-    for (const url of cluster.urls.flatMap((base) => paths.map((path) => base + path))) {
+    for (const url of cluster.urls.flatMap((base) =>
+      paths.map((path) => cluster.httpUrlOf(base) + path),
+    )) {
       const response = await fetch(url, { tls: cluster.target.tls, keepalive: false });
       await response.arrayBuffer();
       if (!response.ok) throw new Error(`${url} responded with status ${response.status}`);

@@ -6,8 +6,10 @@ import { BunClock } from "../../../src/io/bun/index.ts";
 import { cairnCommand } from "../../support/cairn-command.ts";
 import { referenceProgram } from "../../support/reference.ts";
 import type { Cluster } from "./cluster.ts";
+import { CALL } from "./degraded/observe.ts";
 import { anonymousMiB } from "./everyday.ts";
 import { fillKeys, KEY_PREFIX, keyAt } from "./load.ts";
+import { restartUntil } from "./starts.ts";
 import type { Measurement, Row, Scenario } from "./workloads.ts";
 
 const CPU: Row = { key: "cpuMs", unit: "CPU ms", digits: 0 };
@@ -19,6 +21,8 @@ const MEGABYTE_KEYS = 80;
 /** Time after a write in which both stores have committed their database. */
 const SETTLE_MS = 1100;
 const SAMPLE_MS = 25;
+/** cairn needs this many rounds to compile the code of an operation that is called only a few times in each. */
+const WARM_UP_ROUNDS = 8;
 
 interface Target {
   readonly cluster: Cluster;
@@ -38,15 +42,13 @@ interface Operation {
 }
 
 function operation(name: string, work: Operation): Measurement {
-  const warmClusters = new WeakSet<Cluster>();
   return {
     name,
     rows: work.rows ?? [CPU],
+    warmUpRounds: WARM_UP_ROUNDS,
     async measure(cluster, scale) {
       const client = new Client({ clock: new BunClock(), endpoints: [cluster.url] });
       try {
-        if (!warmClusters.has(cluster)) await runRound(work, { cluster, client, scale });
-        warmClusters.add(cluster);
         return await runRound(work, { cluster, client, scale });
       } finally {
         client.close();
@@ -105,12 +107,11 @@ async function fillMegabytes({ url }: Cluster): Promise<void> {
 }
 
 const crashRestart: Measurement = {
-  name: "restart after `kill -9`, 1,000 keys",
+  name: "restart after `kill -9`, 1,000 keys (cold)",
   rows: [CPU],
   async measure(cluster, scale) {
     await fillKeys(cluster, 1000, KILOBYTE);
-    await cluster.restart(0);
-    await cluster.post("/v3/kv/put", { key: btoa("key") });
+    await restartUntil(cluster, (client) => client.kv.put({ key: utf8("key") }, CALL));
     await Bun.sleep(SETTLE_MS * scale);
     // The new process has done nothing else.
     return { cpuMs: cluster.cpuMs() };
@@ -118,7 +119,7 @@ const crashRestart: Measurement = {
 };
 
 const etcdctlGet: Measurement = {
-  name: "`etcdctl get`, the client",
+  name: "`etcdctl get`, the client (cold)",
   rows: [CPU],
   async measure({ kind, url }, scale) {
     const program = kind === "etcd" ? [referenceProgram("etcdctl")] : cairnCommand("ctl");
@@ -207,7 +208,7 @@ export const COST_SCENARIOS: readonly Scenario[] = [
   scenario("small-store", (cluster) => fillKeys(cluster, 500), [
     operation("HTTP get", {
       rows: [{ ...CPU, digits: 3 }],
-      count: 5000,
+      count: 10_000,
       width: 16,
       run: httpRead(`${KEY_PREFIX}00000000`, { key: keyAt(0) }),
     }),

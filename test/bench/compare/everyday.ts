@@ -7,8 +7,11 @@ import type { Figures } from "./load.ts";
 export const TIMEOUT_MS = 400_000;
 const SMALL_PUTS = ["--conns=3", "--val-size=256", "--key-space-size=1000"];
 
-/** Counts of failed requests, by their error. */
-type Errors = Readonly<Record<string, number>>;
+interface Report {
+  readonly latency: LatencyJson;
+  /** Counts of failed requests, by their error. */
+  readonly errors: Readonly<Record<string, number>>;
+}
 
 export function lightPuts(cluster: Cluster, scale: number): Promise<Figures> {
   return runPuts(cluster, [
@@ -25,42 +28,26 @@ export async function warmUp(cluster: Cluster, scale: number): Promise<void> {
   await Bun.sleep(6000 * scale);
 }
 
+/** Returns the p99 latency, the CPU time of all members, and the mean of their memory at the end. */
 export async function runPuts(cluster: Cluster, flags: readonly string[]): Promise<Figures> {
-  const args = ["put", ...flags];
-  const { report, cost } = await runBench<{ latency: LatencyJson; errors: Errors }>(cluster, args);
-  rejectErrors(report.errors);
-  return { ...cost, p99Ms: report.latency.percentiles_ms[99]! };
-}
-
-export async function kubernetesNodes(cluster: Cluster, scale: number): Promise<Figures> {
-  const args = ["kubernetes", `--nodes=${300 * scale}`, `--duration=${30 * scale}s`];
-  const { report, cost } = await runBench<{ runs: { errors: Errors }[] }>(cluster, args);
-  rejectErrors(report.runs[0]!.errors);
-  return cost;
-}
-
-/** A store that fails requests has done less work, so its cost cannot be compared. */
-function rejectErrors(errors: Errors): void {
-  if (Object.keys(errors).length > 0) throw new Error(`requests failed: ${JSON.stringify(errors)}`);
-}
-
-/** Returns the report, the CPU time of all members, and the mean of their memory at the end. */
-async function runBench<Report>(
-  cluster: Cluster,
-  args: readonly string[],
-): Promise<{ report: Report; cost: Figures }> {
   await cluster.waitUntilHealthy();
   const startCpuMs = cluster.cpuMs();
-  const cmd = [...cairnCommand("bench"), ...args, "--endpoints", cluster.urls.join(), "--json"];
-  const child = Bun.spawn({ cmd, stderr: "pipe", timeout: TIMEOUT_MS });
-  const [status, output, errors] = await Promise.all([
+  const args = ["put", ...flags, "--endpoints", cluster.urls.join(), "--json"];
+  const child = Bun.spawn([...cairnCommand("bench"), ...args], {
+    stderr: "pipe",
+    timeout: TIMEOUT_MS,
+  });
+  const [status, output, stderr] = await Promise.all([
     child.exited,
     child.stdout.text(),
     child.stderr.text(),
   ]);
-  if (status !== 0) throw new Error(`cairn bench exited with status ${status}: ${errors}`);
+  if (status !== 0) throw new Error(`cairn bench exited with status ${status}: ${stderr}`);
   const cpuSeconds = (cluster.cpuMs() - startCpuMs) / 1000;
-  return { report: JSON.parse(output), cost: { cpuSeconds, ...memoryOf(cluster) } };
+  const { latency, errors }: Report = JSON.parse(output);
+  // A store that fails requests has done less work, so its cost cannot be compared.
+  if (Object.keys(errors).length > 0) throw new Error(`requests failed: ${JSON.stringify(errors)}`);
+  return { cpuSeconds, ...memoryOf(cluster), p99Ms: latency.percentiles_ms[99]! };
 }
 
 /** Returns the mean of the members' anonymous memory. */

@@ -117,6 +117,8 @@ async function measureInTurns(
   for (const measurement of scenario.measurements) {
     let kind: Store = "etcd";
     try {
+      for (let i = 0; i < (measurement.warmUpRounds ?? 0) * plan.scale; i++)
+        for (kind of storesOf(plan, scenario)) await runRound(kind, measurement);
       const rounds = await runRounds(
         Math.min(plan.rounds, scenario.rounds ?? Infinity),
         async () => {

@@ -9,7 +9,8 @@ import { utf8 } from "../../../src/base/bytes.ts";
 import { envelope, type RequestSource } from "../../../src/cli/bench/load/request-source.ts";
 import type { Cluster, ClusterOptions } from "./cluster.ts";
 import { controlPlane, MINUTES } from "./control-plane.ts";
-import { kubernetesNodes, lightPuts, warmUp } from "./everyday.ts";
+import { lightPuts, warmUp } from "./everyday.ts";
+import { kubernetesNodes, NODES, STEADY_SECONDS } from "./kubernetes-nodes.ts";
 import * as large from "./large-values.ts";
 import { killLeader } from "./leader-kill.ts";
 import {
@@ -43,6 +44,8 @@ export interface Row {
 export interface Measurement {
   readonly name: string;
   readonly rows: readonly Row[];
+  /** Number of rounds that run first, and do not count. */
+  readonly warmUpRounds?: number;
   /** Runs one round. Durations and sizes are multiplied by `scale`, which is 1 except in a quick run. */
   measure(cluster: Cluster, scale: number): Promise<Figures>;
 }
@@ -117,13 +120,14 @@ function requests(name: string, load: string, clients: number, row: Row): Measur
   return {
     name,
     rows: [row],
+    warmUpRounds: 1,
     measure: (cluster, scale) =>
       measureLoad(cluster, LOADS[load]!(), { ...shape, seconds: ROUND_SECONDS * scale }),
   };
 }
 
 function putsBeside(name: string, measure: Measurement["measure"]): Measurement {
-  return { name: `one member, 500 puts/s during ${name}`, rows: [P99], measure };
+  return { name: `one member, 500 puts/s during ${name}`, rows: [P99], warmUpRounds: 1, measure };
 }
 
 export const SCENARIOS: readonly Scenario[] = [
@@ -153,13 +157,18 @@ export const SCENARIOS: readonly Scenario[] = [
     isCold: true,
     measurements: [
       {
-        name: "100 puts/s for 20 s",
+        name: "100 puts/s for 20 s from a cold start",
         rows: [CPU, P99, RESIDENT, ANONYMOUS],
         measure: lightPuts,
       },
       {
-        name: "300 Kubernetes nodes for 30 s",
-        rows: [CPU, RESIDENT, ANONYMOUS].map(headline),
+        name: `${NODES} Kubernetes nodes`,
+        rows: [
+          { ...CPU, key: "creationCpuSeconds", unit: "CPU seconds to create their objects (cold)" },
+          { ...CPU, unit: `CPU seconds for ${STEADY_SECONDS} s of steady load` },
+          RESIDENT,
+          ANONYMOUS,
+        ].map(headline),
         measure: kubernetesNodes,
       },
     ],
@@ -185,7 +194,7 @@ export const SCENARIOS: readonly Scenario[] = [
       {
         name: "one member with 150,000 values of 10 KB",
         rows: [
-          headline({ ...SECONDS, unit: "seconds for three clients to read all" }),
+          headline({ ...SECONDS, unit: "seconds for three clients to read all (cold)" }),
           headline({ key: "peakMiB", unit: "peak anonymous memory in MiB", digits: 0 }),
           { key: "aloneSeconds", unit: "seconds for one client to read all", digits: 2 },
           { key: "restMiB", unit: "anonymous memory at rest in MiB", digits: 0 },
@@ -225,7 +234,7 @@ export const SCENARIOS: readonly Scenario[] = [
     prepare: large.fill,
     measurements: [
       {
-        name: "a new member catches up with 2 GB",
+        name: "a new member catches up with 2 GB (cold)",
         rows: [headline(SECONDS)],
         measure: large.catchUp,
       },
@@ -270,7 +279,7 @@ export const SCENARIOS: readonly Scenario[] = [
     prepare: (cluster, scale) => fillKeys(cluster, 1_000_000 * scale),
     measurements: [
       {
-        name: "one member with a million keys restarts",
+        name: "one member with a million keys restarts (cold)",
         rows: [
           { ...SECONDS, unit: "seconds until the first read" },
           RESIDENT,
