@@ -40,7 +40,7 @@ README. A table is written only with --etcd-build, after all of its scenarios ra
 and with an etcd that is at least as new as the published one. Any other run just prints its results. The scenario pods
 reads through RangeStream, or in pages if etcd is older than 3.7.
 
-The scenarios with degraded links and disks need root, and add about 10 minutes. --only degraded runs all of them.
+The scenarios with degraded links and disks need root, and add about 15 minutes. --only degraded runs all of them.
 --only costs measures the CPU time of single operations. These are the only tables that a run with --only can write.
 
   --quick       check that the benchmark works: one round, with a tenth of the durations and sizes
