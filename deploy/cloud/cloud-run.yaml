@@ -24,7 +24,7 @@ spec:
       # Cloud Run ends a watch after an hour, and the client must then resume it.
       timeoutSeconds: 3600
       containers:
-        - image: REGION-docker.pkg.dev/PROJECT/cairn/cairn:v0.16.0
+        - image: REGION-docker.pkg.dev/PROJECT/cairn/cairn:v0.17.0
           command:
             - etcd
             - --in-memory

@@ -1,6 +1,6 @@
 # Three self-managed members without TLS, for development. deploy/README.md explains how to start them.
 x-member: &member
-  image: cairn:v0.16.0
+  image: cairn:v0.17.0
   restart: unless-stopped
   # Longer than --shutdown-grace-period, so that a member is not killed while it shuts down.
   stop_grace_period: 35s

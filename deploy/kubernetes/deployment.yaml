@@ -37,7 +37,7 @@ spec:
         - { name: tmp, emptyDir: {} }
       containers:
         - name: etcd
-          image: cairn:v0.16.0
+          image: cairn:v0.17.0
           command:
             - etcd
             - --in-memory

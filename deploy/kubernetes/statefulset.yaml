@@ -72,7 +72,7 @@ spec:
                 matchLabels: { app: cairn }
       containers:
         - name: etcd
-          image: cairn:v0.16.0
+          image: cairn:v0.17.0
           command:
             - etcd
             - --name=$(POD)

@@ -18,7 +18,7 @@ spec:
       type: RuntimeDefault
   containers:
     - name: etcd
-      image: cairn:v0.16.0
+      image: cairn:v0.17.0
       imagePullPolicy: IfNotPresent
       command:
         - etcd

@@ -349,7 +349,7 @@ needs("helm").describe("with Helm", () =>
         { affinity: { podAntiAffinity: { requiredDuringSchedulingIgnoredDuringExecution: [{}] } } },
         "topologyKey",
       ],
-      [{ image: { tag: "v0.14.0" } }, "0.15.0 or later"],
+      [{ image: { tag: "v0.15.0" } }, "0.16.0 or later"],
     ])("rejects %j", (values, message) => {
       expect(() => render(values)).toThrow(message);
     });

@@ -34,7 +34,7 @@ function cluster(name, options = {}) {
     return [
       series("etcd_server_is_leader", (t) => leader(t) === n),
       series(`etcd_server_id server_id="${id}${n}"`, always),
-      series('cairn_version version="0.16.0"', always, isCairn),
+      series('cairn_version version="0.17.0"', always, isCairn),
       series("cairn_archive_lag_seconds", (t) => (leader(t) === n ? 0 : Number.NaN), archive),
       series("cairn_archive_apart", apart, archive),
       ...members.map((k) => series(peer(k), always)),

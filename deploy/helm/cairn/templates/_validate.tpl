@@ -20,8 +20,8 @@
   {{- fail (printf "two copies of the chart are named %s: set a different fullnameOverride for each" $name) -}}
 {{- end -}}
 {{- $_ := set .Release $key .Template.BasePath -}}
-{{- if regexMatch "^v?0\\.([0-9]|1[0-4])\\.[0-9]+(-aot)?$" .Values.image.tag -}}
-  {{- fail "the chart requires cairn 0.15.0 or later: clear image.tag, or set it to a newer release" -}}
+{{- if regexMatch "^v?0\\.([0-9]|1[0-5])\\.[0-9]+(-aot)?$" .Values.image.tag -}}
+  {{- fail "the chart requires cairn 0.16.0 or later: clear image.tag, or set it to a newer release" -}}
 {{- end -}}
 {{- $account := .Values.serviceAccount -}}
 {{- if and $account.create (has $account.name (list "default" (printf "%s-prepare" $name) (printf "%s-finish" $name) (printf "%s-doctor" $name))) -}}
