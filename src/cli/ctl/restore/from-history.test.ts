@@ -14,7 +14,7 @@ test("without an archive, a confirmed restore returns all keys, and can be undon
     expect(await content()).toBe("a\n2\nb\n2\n");
   }
   const { stderr } = await member.run("cairn restore --at 2 --yes");
-  expect(stderr).toContain("To undo the restore, run: cairn ctl restore --at 4\n");
+  expect(stderr).toContain("To undo the restore, run: cairn ctl restore --at 4 --endpoints ");
   expect(await content()).toBe("a\n1\n");
   await member.run("cairn restore --at 4 --yes");
   expect(await content()).toBe("a\n2\nb\n2\n");
