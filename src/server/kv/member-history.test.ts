@@ -12,6 +12,7 @@ test("the history of a key is not read for a caller that has left the queue", ()
   const service = new MemberHistory({
     store: { revision: () => 1, visitHistory: () => expect.unreachable() },
     access: { isOn: () => false },
+    clusterClock: { nowMs: () => 0 },
     background: new Background(clock),
   });
   budget.spend(5000);

@@ -50,9 +50,11 @@ export interface MemberHistoryParts {
 
 export class MemberHistory implements HistoryService {
   readonly #parts: MemberHistoryParts;
+  readonly #openedSecond: number;
 
   constructor(parts: MemberHistoryParts) {
     this.#parts = parts;
+    this.#openedSecond = Math.ceil(parts.clusterClock.nowMs() / 1000);
   }
 
   keyHistory(request: KeyHistoryRequest, call: UnaryCall<KeyHistoryResponseInit>): void {
@@ -149,7 +151,26 @@ export class MemberHistory implements HistoryService {
       compact_revision: Math.max(0, span.compactRevision),
     };
     if (found === "compacted") return answer;
-    if (typeof found === "number") return { ...answer, revision: found };
-    return { ...answer, known_from: found.knownFrom || nowSecond };
+    if (typeof found !== "number") return { ...answer, known_from: found.knownFrom || nowSecond };
+    const known_from = this.#knownFrom(found);
+    return second < known_from ? { ...answer, known_from } : { ...answer, revision: found };
+  }
+
+  /**
+   * An offline restore or a recovery raises the revision, but keeps the earlier times and records none of its own. So
+   * another store may have served until this member opened, or until the next write. Returns that second, or 0 for
+   * any other revision.
+   */
+  #knownFrom(revision: number): number {
+    const { store, times } = this.#parts;
+    if (revision !== store.compactRevision() || times.secondOf(revision) === 0) return 0;
+    let isWrite = false;
+    store.readChanges(revision, 0, (event) => {
+      isWrite = event.revision === revision;
+      return false;
+    });
+    if (isWrite) return 0;
+    const nextSecond = revision < store.revision() ? times.secondOf(revision + 1) : 0;
+    return Math.min(this.#openedSecond, nextSecond || Number.POSITIVE_INFINITY);
   }
 }
