@@ -4,7 +4,7 @@ import { INCOMPLETE_COPY, incompleteCopyMessage } from "../../base/member-paths.
 import type { Disk } from "../../io/index.ts";
 import { UnfinishedOutput } from "../../storage/offline/index.ts";
 import { ExitCode, ExitError } from "../args/index.ts";
-import { onInterrupt } from "../signals.ts";
+import { exitInterrupted, onInterrupt } from "../signals.ts";
 
 export function rejectIncompleteCopy(disk: Disk, dataDirectory: string): void {
   const marker = `${dataDirectory}/${INCOMPLETE_COPY}`;
@@ -25,9 +25,11 @@ export async function removeUnlessFinished(
   const stopListening = onInterrupt((signal) => {
     remove();
     stopListening();
-    // A signal cannot kill the first process of a container.
-    if (process.pid !== 1) process.kill(process.pid, signal);
-    process.exit(128 + constants.signals[signal]);
+    exitInterrupted(() => {
+      // A signal cannot kill the first process of a container.
+      if (process.pid !== 1) process.kill(process.pid, signal);
+      process.exit(128 + constants.signals[signal]);
+    });
   });
   process.on("exit", remove);
   try {

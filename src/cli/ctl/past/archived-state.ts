@@ -21,13 +21,13 @@ import { errorOfRevision, KeyExpiries, pendingRange } from "../../../state/machi
 import { openFileDatabase, openFileStore } from "../../../storage/offline/index.ts";
 import { openArchiveOf } from "../../archive/open-archive-of.ts";
 import { ExitCode, ExitError, type FlagSet } from "../../args/index.ts";
+import { exitInterrupted } from "../../signals.ts";
 import { makeTemporaryDirectory } from "../../temporary-directory.ts";
 import type { Session } from "../session.ts";
 import { progressOf } from "./archive-progress.ts";
 import { type ArchivePlace, isNewest, type Moment, NotArchived } from "./moment.ts";
 import { restoreHistory } from "./restore-history.ts";
 
-const INTERRUPTED_STATUS = 130;
 const EXPECTED = [ArchiveProblem, ObjectStoreError, DiskError, NewerFormat];
 
 export interface ArchivedState {
@@ -56,7 +56,7 @@ export async function openArchivedState(
   const remove = () => rmSync(directory, { recursive: true, force: true });
   const forget = onInterrupt(() => {
     remove();
-    process.exit(INTERRUPTED_STATUS);
+    exitInterrupted();
   });
   try {
     const path = join(directory, "db");
