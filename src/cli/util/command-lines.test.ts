@@ -3,7 +3,6 @@ import { afterAll, expect, spyOn, test } from "bun:test";
 import * as fs from "node:fs";
 import { tmpdir } from "node:os";
 import { ArchiveFiles } from "../../archive/format/archive-files.ts";
-import * as archives from "../../archive/index.ts";
 import { TEST_TOOLS } from "../../archive/testing/archived-log.ts";
 import { ScriptedCluster } from "../../archive/testing/scripted-cluster.ts";
 import { INCOMPLETE_COPY } from "../../base/member-paths.ts";
@@ -236,23 +235,12 @@ test("doctor reports a directory that is corrupt or in use as a finding", async 
   held.close();
 });
 
-test("a member cannot be added with another revision to a cluster that has started", async () => {
-  const peers = ["http://127.0.0.1:1", "http://127.0.0.1:2"];
-  const members = `--initial-cluster=default=${peers[0]},other=${peers[1]}`;
-  const line = `${RESTORE} --initial-advertise-peer-urls=${peers[0]} ${members} --data-dir=@`;
-  const [, id] = /"cluster-id": "(\w+)"/.exec(await util(`${line}first`));
-  const { surveyArchive } = archives;
-  using _ = spyOn(archives, "surveyArchive").mockImplementation(async (files) => {
-    const [old] = await surveyArchive(files);
-    const moment = { revision: 1_000_000_003, wallMs: Date.now() + 1000 };
-    const timeline = old.timeline.replace(/0{15}5/, id.padStart(16, "0"));
-    return [old, { timeline, begunMs: moment.wallMs, moments: { oldest: moment, newest: moment } }];
-  });
-  expect(await util(`${line}second`)).toMatch(/^exit 1.*have begun timeline/s);
-  expect(await util(`${line}second --entry=3 --initial-cluster-token=new`)).toMatch(
-    /^exit 1.*same revision bump/s,
+test("several members are restored through one snapshot, so that their states cannot differ", async () => {
+  const members = "--initial-cluster=default=http://localhost:2380,other=http://127.0.0.1:2";
+  expect(await util(`${RESTORE} ${members} --data-dir=@several`)).toMatch(
+    /^exit 128.*--to-snapshot/s,
   );
-  expect(await util(`${line}second --bump-revision=1000000000`)).toContain(id);
+  expect(fs.existsSync(`${work}/several`)).toBe(false);
 });
 
 test("etcd's files are released only once their conversion is complete", async () => {
