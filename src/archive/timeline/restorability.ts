@@ -21,11 +21,11 @@ export function hasAllParts({ parts }: Listing, { mark, digests, index }: Base):
 /** Returns why the log up to object `last` cannot be restored from a base, or null if it can. */
 export function findMissing(listing: Listing, base: Base | null, last: number = 0): string | null {
   if (base === null) return "there is no copy of the database";
-  if (!hasAllParts(listing, base)) return `parts of base ${base.mark.index} are missing`;
+  if (!hasAllParts(listing, base)) return `parts of base ${base.mark.index} are missing or corrupt`;
   const { files, gap } = logAfter(listing, base.logNumber);
   if (gap !== null) return gap.message;
   const empty = files.find(isEmptyObject);
-  if (empty !== undefined) return `${empty.name} is truncated`;
+  if (empty !== undefined) return `${empty.name} is truncated or corrupt`;
   const reached = files.at(-1)?.last ?? base.logNumber;
   return reached < last ? `log objects ${reached + 1} to ${last} are missing` : null;
 }

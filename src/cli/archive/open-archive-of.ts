@@ -21,7 +21,10 @@ export async function openArchiveOf(
     "archive-key-file": file || ETCD_ARCHIVE_KEY_FILE,
     "archive-key-command": command || ETCD_ARCHIVE_KEY_COMMAND,
   };
-  const opened = await openArchiveAt(place, clock, silentLogger, { isCommand: true });
+  const opened = await openArchiveAt(place, clock, silentLogger, {
+    isCommand: true,
+    userId: process.getuid?.(),
+  });
   return typeof opened === "string" ? badArguments(opened) : opened;
 }
 
