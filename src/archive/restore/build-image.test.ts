@@ -107,6 +107,24 @@ test("a key with a deadline is restored with it, although other leases are dropp
   expect([...lessor.keysOf(8n)].map((key) => Buffer.from(key).toString())).toEqual(["session"]);
 });
 
+test("a long lease is restored only if it has keys, and has never had that of a lock", async () => {
+  const [cluster, backup] = [live(), new RestoreFixture()];
+  for (const id of [10n, 11n, 12n, 13n, 14n]) backup.grant(id, 601);
+  backup.grant(15n, 600);
+  backup.put("session", "1", 10n);
+  backup.put("workers/1", "1", 11n);
+  backup.put("job/b", "", 11n);
+  backup.put("job/12", "", 12n);
+  backup.put("detached", "1", 13n);
+  backup.put("detached", "2");
+  backup.put("leader", "1", 15n);
+  const summary = await cluster.prepare(backup);
+  expect(summary).toMatchObject({ keptLeases: 1, droppedLeases: 5, droppedKeys: 4 });
+  cluster.restore();
+  expect(cluster.keys()).toEqual({ detached: "2", session: "1" });
+  expect(cluster.machine.lessor.count()).toBe(1);
+});
+
 test("a corrupt source is rejected, and leaves no image", async () => {
   const cluster = new RestoreFixture(new FaultDisk());
   const flip = (bytes) => {

@@ -49,8 +49,8 @@ export class RestoreFixture {
     );
   }
 
-  grant(ID: bigint): void {
-    this.#apply(commandOf(CommandKind.leaseGrant, 1, encodeLeaseGrantRequest, { ID, TTL: 60 }));
+  grant(ID: bigint, TTL = 60): void {
+    this.#apply(commandOf(CommandKind.leaseGrant, 1, encodeLeaseGrantRequest, { ID, TTL }));
   }
 
   grantWithDeadline(ID: bigint, start_ms: number): void {
