@@ -15,6 +15,7 @@ async function stop({ releasedMs = Infinity, removedMs = 0, connectedMs = 0, has
   const transport = { activeSinceMs: (id) => (id === 2n && nowMs >= connectedMs ? 0 : Number.NaN) };
   const logger = { info() {}, warn: () => (hasWarned = true) };
   const witness = {
+    stopClaiming() {},
     mayBeHolder: () => nowMs < releasedMs,
     isRemovingMarks: () => nowMs < removedMs,
   };
