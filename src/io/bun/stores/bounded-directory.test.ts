@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { platformFiles } from "../platform/own-platform.ts";
 import { shareOfThreads } from "../thread-pool.ts";
-import { BoundedDirectory } from "./bounded-directory.ts";
+import { BoundedDirectory, WITNESS_LANE } from "./bounded-directory.ts";
 import { DirectoryStore } from "./directory-store.ts";
 
 const BYTES = new Uint8Array([1]);
@@ -32,6 +32,21 @@ test("all stores of a process share their threads, and an aborted call never sta
   mount.resolve(BYTES);
   expect(await next).toEqual(BYTES);
   expect(read).toHaveBeenCalledTimes(shareOfThreads(1 / 2) + 1);
+});
+
+test("a witness does not wait for a hung archive, or keep its calls from timing out", async () => {
+  const archive = new BoundedDirectory(`file://${root}`);
+  const witness = new BoundedDirectory(`file://${root}`, undefined, undefined, WITNESS_LANE);
+  await archive.create("a", BYTES, attemptOf());
+  const mount = Promise.withResolvers();
+  using _read = spyOn(DirectoryStore.prototype, "read").mockReturnValue(mount.promise);
+  let progressCount = 0;
+  const calls = Array.from({ length: shareOfThreads(1) + 1 }, () =>
+    archive.read("a", { ...attemptOf(), noteProgress: () => progressCount++ }),
+  );
+  expect([await witness.create("b", BYTES, attemptOf()), progressCount]).toEqual([true, 0]);
+  mount.resolve(BYTES);
+  await Promise.all(calls);
 });
 
 test("a timeout of the mount does not choose between the two meanings of an address", async () => {

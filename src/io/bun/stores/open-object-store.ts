@@ -2,7 +2,7 @@
 import type { Logger } from "../../logger.ts";
 import type { StoreBackend } from "../../object-store.ts";
 import { openAzureStore } from "./azure/azure-store.ts";
-import { BoundedDirectory } from "./bounded-directory.ts";
+import { BoundedDirectory, WITNESS_LANE } from "./bounded-directory.ts";
 import { type Environment, parseBucketAddress } from "./bucket-address.ts";
 import { directoryOfUrl } from "./directory-url.ts";
 import { openGcsStore } from "./gcs/gcs-store.ts";
@@ -28,4 +28,10 @@ export function openObjectStore(
   }
   if (typeof address === "string") return address;
   return OPENERS[address.scheme](address, endpoint, environment, logger);
+}
+
+/** Like `openObjectStore`, but a directory gets threads of its own. */
+export function openWitnessStore(url: string, endpoint: string): StoreBackend | string {
+  if (directoryOfUrl(url) === null) return openObjectStore(url, endpoint);
+  return new BoundedDirectory(url, undefined, undefined, WITNESS_LANE);
 }
