@@ -12,3 +12,11 @@ test.each([
   const log = { ...silentLogger, named: () => silentLogger };
   expect(memberOptions(given, log, undefined, {}).witness?.location()).toEqual(location);
 });
+
+test("a witness of another scheme does not use the archive's endpoint", () => {
+  const { config } = makeConfig(noGivenFlags());
+  const places = { archive: "s3://bucket/pair", "archive-endpoint": "http://127.0.0.1:1" };
+  const given = { ...config, ...places, witness: "gs://bucket/pair" };
+  const log = { ...silentLogger, named: () => silentLogger };
+  expect(memberOptions(given, log, undefined, {}).witness.location()).not.toContain("127.0.0.1");
+});
