@@ -40,13 +40,14 @@ export class ClusterReader {
   async variables(
     query: URLSearchParams,
     context: () => CallContext | EtcdError,
+    checked?: Promise<unknown>,
   ): Promise<{ reports?: unknown }> {
     if (!query.has("reports")) return {};
     const { access } = this.#parts.member;
     const caller = context();
     if (caller instanceof EtcdError || (access.isOn() && access.refuse(caller, "root") !== null))
       return {};
-    return { reports: await (await this.#load()).reports(query.get("reports") === "all") };
+    return { reports: await (await this.#load()).reports(query.get("reports") === "all", checked) };
   }
 
   #load(): Promise<ClusterView> {

@@ -93,17 +93,19 @@ export class ClusterView {
     });
   }
 
-  /** Returns the reports for `doctor` by member ID, as a JSON value. */
-  async reports(includesPeers: boolean): Promise<unknown> {
+  /** Returns the reports for `doctor` by member ID, as a JSON value. They include the result of `checked`. */
+  async reports(includesPeers: boolean, checked?: Promise<unknown>): Promise<unknown> {
+    if (includesPeers) await checked;
     const members = includesPeers
       ? await this.#look()
-      : [{ id: this.#parts.member.memberId, answer: await this.#ownAnswer() }];
+      : [{ id: this.#parts.member.memberId, answer: await this.#ownAnswer(checked) }];
     const reports = members.map(({ id, answer }) => [hexId(id), answer?.report]);
     return JSON.parse(jsonText(Object.fromEntries(reports)));
   }
 
-  async #ownAnswer(): Promise<MemberAnswer> {
-    await this.#selfTest.run();
+  async #ownAnswer(checked?: Promise<unknown>): Promise<MemberAnswer> {
+    // One after the other, a silent archive and a silent witness would exceed the timeout of `doctor`.
+    await Promise.all([this.#selfTest.run(), checked]);
     return ownAnswer(this.#parts, this.#ledSeconds(), this.#selfTest, this.#exits);
   }
 
