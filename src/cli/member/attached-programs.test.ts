@@ -7,23 +7,24 @@ beforeEach(() => jest.useFakeTimers());
 afterEach(() => jest.useRealTimers());
 
 function readyMember() {
-  const stop = mock();
+  const [stop, makeWay] = [mock(), mock()];
   const programs = new AttachedPrograms({
     isServing: () => stop.mock.calls.length === 0,
     onAttended() {},
     onUnattended() {},
     stop,
+    makeWay,
   });
   programs.admit("unix:///run");
   const attach = async (version = CAIRN_VERSION) => {
-    const methods = { setEncoding: () => socket, write: mock(), end: mock() };
+    const methods = { setEncoding: () => socket, write: mock(), end: mock(), writableLength: 0 };
     const socket = Object.assign(new EventEmitter(), methods);
     programs.accept(socket);
     socket.emit("data", `${version}\n`);
     await Promise.resolve();
     return socket;
   };
-  return { stop, attach };
+  return { stop, makeWay, attach, programs };
 }
 
 test("a member stops if the program that started it never attaches", () => {
@@ -35,7 +36,6 @@ test("a member stops if the program that started it never attaches", () => {
 test("a member makes way for another version once its own programs have gone", async () => {
   const { stop, attach } = readyMember();
   const own = await attach();
-  expect((await attach("99.0.0")).end).toHaveBeenCalledWith(`${CAIRN_VERSION}\n`);
   jest.runAllTimers();
   own.emit("close");
   expect(stop).not.toHaveBeenCalled();
@@ -46,7 +46,7 @@ test("a member makes way for another version once its own programs have gone", a
 
 test("a new member tells its version to a program that was upgraded while it ran", async () => {
   const { attach } = readyMember();
-  expect((await attach("0.0.1")).end).toHaveBeenCalledWith(`${CAIRN_VERSION}\n`);
+  expect((await attach("0.0.1")).write).toHaveBeenCalledWith(`${CAIRN_VERSION}\nunix:///run\n`);
 });
 
 test("another version waits while only tools are attached, until a program attaches", async () => {
@@ -56,5 +56,17 @@ test("another version waits while only tools are attached, until a program attac
   jest.runAllTimers();
   for (const call of [other.end, other.write, stop]) expect(call).not.toHaveBeenCalled();
   await attach();
-  expect(other.end).toHaveBeenCalledWith(`${CAIRN_VERSION}\n`);
+  expect(other.end).toHaveBeenCalled();
+});
+
+test("the newest program is asked first, and a command delays its member", async () => {
+  const { makeWay, attach, programs } = readyMember();
+  const [older, newer, tool] = [await attach(), await attach(), await attach("tool")];
+  programs.askForSuccessor();
+  expect(newer.write).toHaveBeenLastCalledWith("orphaned\n");
+  newer.emit("data", "replace\n");
+  expect(makeWay).not.toHaveBeenCalled();
+  tool.emit("close");
+  expect(older.write).toHaveBeenLastCalledWith("replace\n");
+  expect(makeWay).toHaveBeenCalledTimes(1);
 });
