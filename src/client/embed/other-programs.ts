@@ -19,6 +19,8 @@ export function historyLine(wantedMs: number): string {
 export class OtherPrograms {
   /** Longest history that another program wants, or 0. It is only certain while this program holds the lock. */
   wantedMs = 0;
+  /** Called when a program has come or gone. */
+  onChange = (): void => {};
   readonly #socket: Socket;
   #announcedMs: number;
   #isClosed = false;
@@ -36,8 +38,10 @@ export class OtherPrograms {
   /** Returns false if the member's line is about something else. */
   receive(line: string): boolean {
     const [word, value] = line.split(" ", 2);
-    if (word === CONTROL_LINES.others) this.wantedMs = Number(value);
-    else if (word === CONTROL_LINES.lock) this.#onLockResponse();
+    if (word === CONTROL_LINES.others) {
+      this.wantedMs = Number(value);
+      this.onChange();
+    } else if (word === CONTROL_LINES.lock) this.#onLockResponse();
     else return false;
     return true;
   }

@@ -24,6 +24,8 @@ export class StoreHistory {
   readonly #name: string;
   /** Number of this program's open clients for each value of the option. */
   readonly #clientCounts = new Map<string, number>();
+  /** The values that another program has kept from applying, each with the client that has asked last. */
+  readonly #refused = new Map<string, Kv>();
   #lastChange: Promise<unknown> = Promise.resolve();
 
   constructor(name: string) {
@@ -42,9 +44,23 @@ export class StoreHistory {
     else this.#clientCounts.set(history, count);
   }
 
+  /** Applies a refused value once the other program has left, as the previous instance does after a deploy. */
+  follow(others: OtherPrograms | undefined): void {
+    if (others === undefined) return;
+    others.onChange = () => {
+      for (const [history, kv] of this.#refused) {
+        if (msOf(history) !== this.wantedMs || others.wantedMs > this.wantedMs) continue;
+        // The client may have been closed, or the member may have exited.
+        this.apply(kv, history, others).catch(() => this.#refused.set(history, kv));
+      }
+    };
+    others.onChange();
+  }
+
   async apply(kv: Kv, history: string, others: OtherPrograms | undefined): Promise<void> {
+    this.#refused.delete(history);
     // A program may call `open` in every request, so only a change takes the lock.
-    if (!this.#shouldChange(await retentionOf(kv, history), history, others)) return;
+    if (!this.#shouldChange(kv, await retentionOf(kv, history), history, others)) return;
     const change = (): Promise<void> => this.#change(kv, history, others);
     const changed = this.#lastChange.then(() => others?.exclude(change) ?? change());
     this.#lastChange = changed.catch(() => {});
@@ -57,7 +73,7 @@ export class StoreHistory {
 
   async #change(kv: Kv, history: string, others: OtherPrograms | undefined): Promise<void> {
     const before = await retentionOf(kv, history);
-    if (!this.#shouldChange(before, history, others)) return;
+    if (!this.#shouldChange(kv, before, history, others)) return;
     const value = msOf(history) < HOURS_MAX * HOUR_MS ? history : `${HOURS_MAX}h`;
     await kv.etcd.settingSet({ name: RETENTION, value }, CALL);
     if (!before.isPeriodic) await kv.etcd.settingSet({ name: MODE, value: "periodic" }, CALL);
@@ -66,12 +82,19 @@ export class StoreHistory {
     }
   }
 
-  #shouldChange(current: Retention, history: string, others: OtherPrograms | undefined): boolean {
+  #shouldChange(
+    kv: Kv,
+    current: Retention,
+    history: string,
+    others: OtherPrograms | undefined,
+  ): boolean {
     if (current.isPeriodic && current.ms === msOf(history)) return false;
     if (!current.isShortened || (others?.wantedMs ?? 0) <= msOf(history)) return true;
+    this.#refused.set(history, kv);
     this.warnOfIgnored(
       history,
-      'another program has the store open with a longer "history", or without that option',
+      'another program has the store open with a longer "history", or without that option. ' +
+        "It is set when that program has left",
     );
     return false;
   }
