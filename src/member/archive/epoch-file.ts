@@ -7,16 +7,23 @@ import type { Disk } from "../../io/index.ts";
 import { readJsonFile, writeJsonFile, writeJsonFileInBackground } from "../../storage/index.ts";
 
 export const EPOCH_FILE = "archive.json";
+const FORMER_MAX = 16;
 
-/**
- * `takenOver` says who took the cluster over while this member ran. `needsArchive` says that these
- * files must not serve before the archive has recorded it.
- */
-const STORED = z.object({
+const EPOCH = {
   timeline: z.string(),
   epoch: z.number(),
   timelineId: z.optional(z.string()),
   pendingToken: z.optional(z.string()),
+};
+
+/**
+ * `takenOver` says who took the cluster over while this member ran. `needsArchive` says that these
+ * files must not serve before the archive has recorded it. `former` has the last epochs of the
+ * timelines that a directory of `open` has left, the latest first.
+ */
+const STORED = z.object({
+  ...EPOCH,
+  former: z.optional(z.array(z.object(EPOCH))),
   needsArchive: z.optional(z.boolean()),
   takenOver: z.optional(z.string()),
 });
@@ -39,6 +46,16 @@ export function writeEpochInBackground(
   checkActive: () => void,
 ): Promise<void> {
   return writeJsonFileInBackground(disk, memberDirectory, EPOCH_FILE, epoch, checkActive);
+}
+
+/** Returns `next` with the epochs through which the directory can return to its earlier archives. */
+export function withFormer(next: StoredEpoch, stored: StoredEpoch | null): StoredEpoch {
+  if (stored === null) return next;
+  const { timeline, epoch, timelineId, pendingToken, former = [] } = stored;
+  const all = [{ timeline, epoch, timelineId, pendingToken }, ...former];
+  // Without its ID, a timeline cannot be told from another store's.
+  const others = all.filter((each) => each.timelineId && each.timelineId !== next.timelineId);
+  return { ...next, former: others.slice(0, FORMER_MAX) };
 }
 
 /** Returns whether the previous run has promised to wait for the archive. In 0.2.0, every restored member did. */
