@@ -22,10 +22,13 @@ const POLL_MS = 1000;
 export class OwnerCheck {
   readonly #archive: ArchiveFiles;
   readonly #onWait: () => void;
+  readonly #isForDirectory: boolean;
   /** Number of the latest log object after which the owner was found to be gone. */
   #clearedNumber = -1;
 
-  constructor(archive: ArchiveFiles, onWait: () => void) {
+  /** `isForDirectory` is set for a directory of `open`, whose owner must keep its archive through a restart. */
+  constructor(archive: ArchiveFiles, onWait: () => void, isForDirectory = false) {
+    this.#isForDirectory = isForDirectory;
     this.#archive = archive;
     this.#onWait = onWait;
   }
@@ -35,19 +38,21 @@ export class OwnerCheck {
    * owner keeps running. Call it for each attempt of a takeover, which fails if the owner responds in the meantime.
    */
   async awaitEnd(known: Position): Promise<void> {
-    if (!mayHaveUnarchivedWrites(known) || known.number <= this.#clearedNumber) return;
+    if (!this.#mayHaveOwner(known) || known.number <= this.#clearedNumber) return;
     const archive = this.#archive;
     const { clock, store } = archive;
     const untilMs = clock.monotonicMs() + OVERLAP_MS;
     this.#onWait();
     let end = await endOfTimeline(archive, known.timeline);
-    for (let responseCount = 0; mayHaveUnarchivedWrites(end); responseCount++) {
+    for (let responseCount = 0; this.#mayHaveOwner(end); responseCount++) {
       // One object proves nothing, because the last upload of a dead owner may arrive late.
       if (responseCount >= 2 && clock.monotonicMs() >= untilMs) {
+        const advice = this.#isForDirectory
+          ? "To replace its machine, stop its programs first. Any other store needs an archive of its own"
+          : "To replace that member, stop it first, or give it --archive-sync. To run a copy of " +
+            "the cluster, use cairn util restore and another archive location";
         throw new ArchiveProblem(
-          `a running member is writing to ${store.url}, and a takeover would lose its latest writes. ` +
-            "To replace that member, stop it first, or give it --archive-sync. To run a copy of " +
-            "the cluster, use cairn util restore and another archive location",
+          `a running member is writing to ${store.url}, and a takeover would lose its latest writes. ${advice}`,
         );
       }
       const later = await this.#ask(end);
@@ -59,6 +64,11 @@ export class OwnerCheck {
       throw new ArchiveProblem("the cluster's membership changed during this member's start");
     }
     this.#clearedNumber = end.number;
+  }
+
+  #mayHaveOwner(end: Position): boolean {
+    const isRecent = this.#archive.clock.wallMs() - (end.wallMs ?? 0) < SILENCE_MS;
+    return mayHaveUnarchivedWrites(end) || (this.#isForDirectory && isRecent);
   }
 
   /** Asks the owner for a log object after `end`. Returns the new end, or null if the owner stays silent. */
