@@ -19,11 +19,12 @@ const EPOCH = {
 /**
  * `takenOver` says who took the cluster over while this member ran. `needsArchive` says that these
  * files must not serve before the archive has recorded it. `former` has the last epochs of the
- * timelines that a directory of `open` has left, the latest first.
+ * timelines that a directory of `open` has left, the latest first. `inode` tells that directory from its copies.
  */
 const STORED = z.object({
   ...EPOCH,
   former: z.optional(z.array(z.object(EPOCH))),
+  inode: z.optional(z.string()),
   needsArchive: z.optional(z.boolean()),
   takenOver: z.optional(z.string()),
 });
@@ -50,7 +51,8 @@ export function writeEpochInBackground(
 
 /** Returns `next` with the epochs through which the directory can return to its earlier archives. */
 export function withFormer(next: StoredEpoch, stored: StoredEpoch | null): StoredEpoch {
-  if (stored === null) return next;
+  // A copy must not return to the archive of its original.
+  if (stored === null || (stored.inode ?? next.inode) !== next.inode) return next;
   const { timeline, epoch, timelineId, pendingToken, former = [] } = stored;
   const all = [{ timeline, epoch, timelineId, pendingToken }, ...former];
   // Without its ID, a timeline cannot be told from another store's.
