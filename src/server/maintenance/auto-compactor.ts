@@ -186,6 +186,13 @@ export class AutoCompactor {
     if (this.#compact(this.#revisionAgo(periodMs))) this.#sinceMs = clock.monotonicMs();
   }
 
+  /** Compacts up to a revision, but keeps the last hour. */
+  compactOlder(revision: number): void {
+    const oldEnough = Math.min(revision, this.#revisionAgo(HOUR_MS));
+    if (this.#areWatchersReconnecting() || oldEnough <= this.#parts.store.compactRevision()) return;
+    this.#compact(oldEnough);
+  }
+
   #areWatchersReconnecting(): boolean {
     return this.#parts.clock.monotonicMs() < this.#reconnectedMs;
   }

@@ -53,7 +53,12 @@ export function buildServices(
   if (options.warnsOfHistory) {
     const hasRetention = (): boolean => upkeep.autoCompactor.isEnabled();
     const { store } = core.state;
-    parts.add(new HistoryWarning({ store, account, hasRetention, logger: options.logger }));
+    const halve = options.limitsHistory
+      ? () => upkeep.autoCompactor.compactOlder(account.history.middleRevision())
+      : undefined;
+    parts.add(
+      new HistoryWarning({ store, account, hasRetention, halve, clock, logger: options.logger }),
+    );
   }
   const { kv, watch, lease, history } = buildDataServices(options, core, upkeep, spaceParts, parts);
   const { membershipProposer, confirmOwnRemoval, cluster, handOver, manager, isLearner } =
