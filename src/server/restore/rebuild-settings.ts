@@ -25,6 +25,8 @@ export interface RebuildParts {
   readonly reader: SettingsReader;
   readonly proposer: Pick<Proposer, "proposeAs">;
   readonly awaitsRestore: () => boolean;
+  /** Returns whether no key was ever written. */
+  readonly isUnused: () => boolean;
 }
 
 /** The part of the source's settings that the cluster adopts. */
@@ -43,9 +45,15 @@ export function planSettings(
   const values = new Map<string, string>();
   const warnings: string[] = [];
   let quotaBytes: number | undefined;
-  if (!parts.awaitsRestore()) return { values, prefixQuotas: [], quotaBytes, warnings };
   const own = membership.settings.values();
-  const groups = Map.groupBy(source.values, ([name]) =>
+  const isRebuild = parts.awaitsRestore();
+  // Any other new cluster adopts only the limit on history, without which it would fill up, and only if it has none.
+  const current = reader.read(own);
+  const lacksLimit = typeof current !== "string" && current.retention.mode === "off";
+  const adopted = [...source.values].filter(
+    ([name]) => isRebuild || (lacksLimit && parts.isUnused() && COMPACTION.includes(name)),
+  );
+  const groups = Map.groupBy(adopted, ([name]) =>
     COMPACTION.includes(name) ? COMPACTION : [name],
   );
   for (const [names, group] of groups) {
@@ -71,6 +79,7 @@ export function planSettings(
       quotaBytes = limits.quotaBytes;
     }
   }
+  if (!isRebuild) return { values, prefixQuotas: [], quotaBytes, warnings };
   const ownQuotas = membership.prefixQuotas.list();
   const prefixQuotas = source.prefixQuotas.filter(
     ({ prefix }) => !ownQuotas.some((each) => equalBytes(each.prefix, prefix)),
