@@ -6,7 +6,7 @@ import { expect } from "bun:test";
 import { execFileSync, spawnSync } from "node:child_process";
 import { chmodSync, mkdirSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { request } from "node:https";
-import { PRINTED_COMMAND } from "../../../src/base/printed-commands.ts";
+import { PRINTED_COMMAND } from "../../../src/base/printed-command.ts";
 import { method } from "../../conformance/differential/grpc-client.ts";
 import { cairnCommand } from "../../support/cairn-command.ts";
 import { hold } from "../../support/faults/catalog.ts";

@@ -1,6 +1,6 @@
 // Runs the doctor against a real cluster, and the commands that it prints.
 
-import { PRINTED_COMMAND } from "../../../src/base/printed-commands.ts";
+import { PRINTED_COMMAND } from "../../../src/base/printed-command.ts";
 import { shellWord } from "../../../src/base/shell-word.ts";
 import { cairnCommand } from "../../support/cairn-command.ts";
 import { ClusterProcesses, quickCluster } from "../../support/cluster/cluster-processes.ts";

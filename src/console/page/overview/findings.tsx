@@ -1,5 +1,5 @@
 /** Lists the problems of the cluster, each with its remedy. */
-import { PRINTED_COMMAND } from "../../../base/printed-commands.ts";
+import { PRINTED_COMMAND } from "../../../base/printed-command.ts";
 import { shellWord } from "../../../base/shell-word.ts";
 import { InlineCommand } from "../parts/command.tsx";
 import type { Finding } from "../state/cluster.ts";
