@@ -27,7 +27,7 @@ const MARKS_PER_ROW = 128;
 const DROPPED_ROWS_MAX = 16;
 const NEWEST = Number.MAX_SAFE_INTEGER - 1;
 
-interface Mark {
+interface TimeMark {
   readonly revision: number;
   readonly second: number;
 }
@@ -52,7 +52,7 @@ interface Crossing {
 interface Row {
   readonly key: Uint8Array;
   readonly term: number;
-  readonly marks: Mark[];
+  readonly marks: TimeMark[];
 }
 
 export class WriteTimes {
@@ -218,7 +218,7 @@ export class WriteTimes {
     return marks.findLast((mark) => mark.revision < revision)?.second ?? 0;
   }
 
-  #first(): Mark | null {
+  #first(): TimeMark | null {
     const cursor = this.#database.cursor("meta");
     if (!cursor.seek(META_WRITE_TIMES) || !isRowKey(cursor.key())) return null;
     return rowOf(cursor).marks[0] ?? null;
@@ -232,7 +232,7 @@ export class WriteTimes {
     return rowOf(cursor);
   }
 
-  #save(key: Uint8Array, term: number, marks: readonly Mark[]): void {
+  #save(key: Uint8Array, term: number, marks: readonly TimeMark[]): void {
     const numbers = [term, ...marks.flatMap(({ revision, second }) => [revision, second])];
     this.#database.put("meta", key, new Uint8Array(new Float64Array(numbers).buffer));
   }
@@ -262,7 +262,7 @@ function isRowKey(key: Uint8Array): boolean {
 
 function rowOf(cursor: Cursor): Row {
   const numbers = new Float64Array(cursor.value().slice().buffer);
-  const marks: Mark[] = [];
+  const marks: TimeMark[] = [];
   for (let i = 1; i < numbers.length; i += 2) {
     marks.push({ revision: numbers[i]!, second: numbers[i + 1]! });
   }

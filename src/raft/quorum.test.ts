@@ -1,6 +1,7 @@
 import { expect, test } from "bun:test";
 import * as fc from "fast-check";
-import { majorityOf, majorityValue, voteResult } from "./quorum.ts";
+import { majorityOf } from "../base/majority.ts";
+import { majorityValue, voteResult } from "./quorum.ts";
 
 const voters = (count: number) => Array.from({ length: count }, (_, i) => BigInt(i + 1));
 

@@ -3,12 +3,9 @@
  * leader the commit index (thesis 3.6.2), the confirmed read round (6.4), and the start of its
  * lease (6.4.1).
  */
+import { majorityOf } from "../base/majority.ts";
 
 export type VoteResult = "won" | "lost" | "pending";
-
-export function majorityOf(count: number): number {
-  return (count >> 1) + 1;
-}
 
 /**
  * Returns the result of a vote, in which only answers of `voters` count. Without voters nobody

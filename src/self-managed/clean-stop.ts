@@ -6,7 +6,7 @@
  * committed entry is in one of their logs. An entry that they hold beyond the archive is harmless if the
  * leader that appended it has a record too, which shows that it did not commit the entry.
  */
-import { quorumOf } from "./next-change.ts";
+import { majorityOf } from "../base/majority.ts";
 
 /** State of a voter when it stopped. Its log had no membership change that it had not applied. */
 export interface StopRecord {
@@ -31,6 +31,6 @@ export function isCleanStop(records: readonly StopRecord[], archivedIndex: numbe
   );
   return complete.some(({ voters }) => {
     const agreeing = complete.filter((record) => record.voters.join() === voters.join());
-    return new Set(agreeing.map(({ memberId }) => memberId)).size >= quorumOf(voters.length);
+    return new Set(agreeing.map(({ memberId }) => memberId)).size >= majorityOf(voters.length);
   });
 }

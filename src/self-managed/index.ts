@@ -7,7 +7,7 @@ export {
   logEndText,
   outdatedLogError,
 } from "./leaderless-step.ts";
-export { type Change, nextChange, quorumOf } from "./next-change.ts";
+export { type Change, nextChange } from "./next-change.ts";
 export {
   type ArchiveState,
   type Founder,

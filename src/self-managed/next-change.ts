@@ -2,6 +2,7 @@
  * Decides which membership change the leader proposes next. The cluster keeps the first `size` names
  * among its members and the processes that apply to join.
  */
+import { majorityOf } from "../base/majority.ts";
 import { byName, type Identity, isSamePlace, manualRemovalOf } from "./peer-state.ts";
 
 export interface ManagedMember extends Identity {
@@ -31,10 +32,6 @@ type Action =
 
 /** `activity` tells an operator what the cluster is doing or waiting for. It is empty once it has settled. */
 export type Change = Action & { readonly activity: string };
-
-export function quorumOf(voterCount: number): number {
-  return Math.floor(voterCount / 2) + 1;
-}
 
 export function nextChange(view: LeaderView): Change {
   const { size, members, applicants } = view;
@@ -118,7 +115,7 @@ function votersWithout({ members }: LeaderView, member: ManagedMember): ManagedM
 }
 
 function keepsQuorum(voters: readonly ManagedMember[]): boolean {
-  return voters.filter(({ isHealthy }) => isHealthy).length >= quorumOf(voters.length);
+  return voters.filter(({ isHealthy }) => isHealthy).length >= majorityOf(voters.length);
 }
 
 function nameOf({ id, name }: Identity): string {

@@ -1,4 +1,5 @@
 /** The hook of `helm test`. It adds the problems that only Kubernetes knows of to the doctor's report. */
+import { majorityOf } from "../../base/majority.ts";
 import { hasRevision, schedulingError } from "./member-pods.ts";
 import { type Hook, rejection } from "./release.ts";
 
@@ -14,7 +15,7 @@ export async function checkRelease(hook: Hook): Promise<void> {
     );
   }
   for (const [node, members] of Map.groupBy(pods, ({ spec }) => spec.nodeName)) {
-    if (node === undefined || size === 1 || members.length <= size / 2) continue;
+    if (node === undefined || size === 1 || members.length < majorityOf(size)) continue;
     const names = members.map(({ metadata }) => metadata.name).join(", ");
     const text = `the node ${node} has a quorum (${names}), so its failure would stop the cluster.`;
     // An installation on a single node has no better placement.

@@ -1,5 +1,6 @@
 /** Describes in plain words how a member with these settings would start now. */
 
+import { majorityOf } from "../../base/majority.ts";
 import { BunDisk } from "../../io/bun/index.ts";
 import { hasLog } from "../../member/cluster/index.ts";
 import { type Config, isSecureUrl } from "../../member/settings/index.ts";
@@ -44,7 +45,7 @@ function beginning(config: Config): string {
     );
   }
   if (others.length === 0) return `${name} bootstraps a single-member cluster`;
-  const majority = Math.floor(members.length / 2) + 1;
+  const majority = majorityOf(members.length);
   return (
     `${name} bootstraps a cluster of ${members.length} members together with ` +
     `${others.join(", ")}; it serves requests once ${majority} members are ` +

@@ -1,6 +1,7 @@
 /** Derives which members run, from their own responses and from the connections that the others have to them. */
 import type { PeerProblem } from "../../api/answers/index.ts";
 import { hexId } from "../../base/hex-id.ts";
+import { majorityOf } from "../../base/majority.ts";
 import type { ClusterFacts, MemberFacts } from "./cluster-facts.ts";
 import { reporting } from "./member-check.ts";
 import type { MemberReport } from "./member-report.ts";
@@ -16,10 +17,10 @@ export function voters({ members }: ClusterFacts): MemberFacts[] {
 
 /** A leader that holds the witness is a quorum by itself. */
 export function quorumSize(facts: ClusterFacts): number {
-  const isAlone = reporting(facts).some(
+  const hasHolder = reporting(facts).some(
     ({ id, report }) => report.leader === id && report.witness?.holder === hexId(id),
   );
-  return isAlone ? 1 : Math.floor(voters(facts).length / 2) + 1;
+  return hasHolder ? 1 : majorityOf(voters(facts).length);
 }
 
 /** Returns the sentence that follows a warning about the next failure, or nothing if writes already fail. */

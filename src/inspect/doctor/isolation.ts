@@ -1,4 +1,5 @@
 /** Recognizes that the facts come from a minority that is cut off, which is likelier than a failure of all others. */
+import { majorityOf } from "../../base/majority.ts";
 import type { ClusterFacts, MemberFacts } from "./cluster-facts.ts";
 import { dialProblemOf, isSilence, voters } from "./connectivity.ts";
 import type { Finding } from "./finding.ts";
@@ -12,7 +13,8 @@ export function unheardMembers(facts: ClusterFacts): MemberFacts[] {
     if (member.report !== null || hasPeerFinding(member, facts)) return false;
     return member.problem === null || isSilence(dialProblemOf(member, facts));
   });
-  return 2 * unheard.length > voters(facts).length && reporting(facts).length > 0 ? unheard : [];
+  const isMajority = unheard.length >= majorityOf(voters(facts).length);
+  return isMajority && reporting(facts).length > 0 ? unheard : [];
 }
 
 export function isolationFindings(facts: ClusterFacts): Finding[] {

@@ -1,5 +1,6 @@
 /** Checks that enough members run for the cluster to accept writes. */
 import type { Management } from "../../api/answers/index.ts";
+import { majorityOf } from "../../base/majority.ts";
 import { rebuildAdvice } from "../../base/recovery-advice.ts";
 import type { ClusterFacts } from "./cluster-facts.ts";
 import {
@@ -18,7 +19,7 @@ import { RECOVER_QUORUM, recoveryAdvice, survivorOf } from "./self-managed-check
 import { witnessWaitOf } from "./witness-checks.ts";
 
 function shortfallText(alive: number, all: number): string {
-  return `Only ${alive} of ${all} voting members respond, and a quorum requires ${Math.floor(all / 2) + 1}.`;
+  return `Only ${alive} of ${all} voting members respond, and a quorum requires ${majorityOf(all)}.`;
 }
 
 export function lostQuorumFinding(

@@ -4,6 +4,7 @@
  * A joining member needs the responses, so it waits longer.
  */
 
+import { majorityOf } from "../../base/majority.ts";
 import { BunClock } from "../../io/bun/index.ts";
 import type { RootLogger } from "../../io/bun/log/index.ts";
 import type { Clock, Logger } from "../../io/index.ts";
@@ -83,7 +84,8 @@ async function withOwnHistory(
     const cluster = await fetchCluster(fetch, url, timeoutMs);
     if ("error" in cluster || cluster.clusterId !== clusterId) return cluster;
     responded.add(member);
-    if (voters.filter((each) => responded.has(each)).length > voters.length / 2) grace.start();
+    if (voters.filter((each) => responded.has(each)).length >= majorityOf(voters.length))
+      grace.start();
     return cluster;
   };
   const requests = members

@@ -4,6 +4,7 @@
  * member, and etcd could not start from its directory when the change is rolled back.
  */
 
+import { majorityOf } from "../../base/majority.ts";
 import { BunClock } from "../../io/bun/index.ts";
 import { type Clock, type Logger, pause } from "../../io/index.ts";
 import { fetchPeerPage } from "../../peer/index.ts";
@@ -57,7 +58,7 @@ export async function checkEtcdPeers(
 export async function checkEtcdStopped(cluster: EtcdCluster, probe: PeerProbe): Promise<void> {
   const voters = cluster.members.filter(({ isLearner }) => !isLearner);
   const others = voters.filter(({ id }) => id !== cluster.memberId);
-  const quorum = Math.floor(voters.length / 2) + 1;
+  const quorum = majorityOf(voters.length);
   const deadlineMs = probe.clock.monotonicMs() + RETRY_FOR_MS;
   for (let attempt = 1; others.length > 0; attempt++) {
     const moved = Promise.withResolvers<null>();

@@ -7,7 +7,7 @@ export function witnessOf(member: EdgeParts["member"], isRoot: boolean): Witness
   if (member.witness === null) return null;
   const { state, holder, message } = member.witness.view();
   return {
-    state: state === "shared" ? "ready" : state,
+    state,
     holder: holder === 0n ? undefined : hexId(holder),
     message: isRoot ? message : undefined,
   };

@@ -5,6 +5,7 @@
  * fields.
  */
 
+import { majorityOf } from "../../base/majority.ts";
 import type { KeyValueHash } from "../../mvcc/index.ts";
 import { hexId } from "../../state/cluster/index.ts";
 import type { HashAnswer } from "./hash-messages.ts";
@@ -273,7 +274,7 @@ class Groups {
 
   /** Returns all members outside the agreeing majority, or null if no majority agrees. */
   outsideMajority(memberCount: number): bigint[] | null {
-    const quorum = Math.floor(memberCount / 2) + 1;
+    const quorum = majorityOf(memberCount);
     for (const [hash, members] of this.#members) {
       if (members.length >= quorum) return this.notOf(hash);
     }

@@ -2,8 +2,8 @@
  * Runs the test by which a leader finds out whether its own links are at fault. Each voter measures its rates to a
  * quorum. The request and the results are part of the progress reports, which are repeated if a connection breaks.
  */
+import { majorityOf } from "../../base/majority.ts";
 import { type LinkRates, PROBE_BYTES_MAX } from "../../peer/index.ts";
-import { majorityOf } from "../../raft/index.ts";
 import { backoffMs, type Handover, handoverOf, probeMs, situationOf } from "./link-rule.ts";
 import type { ProgressReports, ProgressReportsParts } from "./progress-reports.ts";
 

@@ -2,7 +2,7 @@
  * Measures a member's progress for `fitnessOf`. Time is counted in ticks, so that a pause of the process does not
  * count in full.
  */
-import { majorityOf } from "../../raft/index.ts";
+import { majorityOf } from "../../base/majority.ts";
 import type { RaftNode } from "../replication/raft-node.ts";
 import type { ProposalQueue } from "../requests/proposal-queue.ts";
 import {

@@ -7,6 +7,7 @@ import * as z from "zod/mini";
 import type { ArchiveConflict } from "../../api/answers/index.ts";
 import { encodeSettingSetRequest } from "../../api/index.ts";
 import { EMPTY_BYTES, utf8, utf8Text } from "../../base/bytes.ts";
+import { majorityOf } from "../../base/majority.ts";
 import { pause, type Timer } from "../../io/index.ts";
 import { ENTRY_MEMBERSHIP } from "../../raft/index.ts";
 import {
@@ -14,7 +15,6 @@ import {
   type Identity,
   isSamePlace,
   nextChange,
-  quorumOf,
   type StopRecord,
 } from "../../self-managed/index.ts";
 import { CLUSTER_SIZE, hexId, type Membership } from "../../state/cluster/index.ts";
@@ -169,7 +169,7 @@ export class ClusterManager {
     const { voters } = node.raft.configuration;
     const running = voters.filter((id) => probes.has(id) && probes.get(id)?.isStopping !== true);
     // Only a leader's own record can show which of its entries were not committed.
-    if (running.length >= quorumOf(voters.length) && !node.isLeader()) return false;
+    if (running.length >= majorityOf(voters.length) && !node.isLeader()) return false;
     await this.#awaitCommits();
     return true;
   }
@@ -185,7 +185,7 @@ export class ClusterManager {
     // A read does not wait for a membership change that is still being synced, which would prevent the record.
     const isChanging = (): boolean => node.isLeader() && this.stopRecord() === null;
     while ((read !== "done" || isChanging()) && clock.monotonicMs() < untilMs) {
-      if (voters.filter(isConnected).length < quorumOf(voters.length)) return;
+      if (voters.filter(isConnected).length < majorityOf(voters.length)) return;
       if (read === "failed") {
         read = "pending";
         reads.wait((failure) => {

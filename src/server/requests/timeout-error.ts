@@ -10,6 +10,7 @@ import {
   errTimeoutDueToConnectionLost,
   errTimeoutDueToLeaderFail,
 } from "../../api/index.ts";
+import { majorityOf } from "../../base/majority.ts";
 
 /** Facts known at the moment of a timeout. Times are monotonic milliseconds. */
 export interface TimeoutFacts {
@@ -64,5 +65,5 @@ function isConnectedToQuorum(startMs: number, facts: TimeoutFacts): boolean {
   for (const member of members) {
     if (member === memberId || isConnectedSince(startMs, member, facts)) connected++;
   }
-  return connected >= Math.floor(members.length / 2) + 1;
+  return connected >= majorityOf(members.length);
 }

@@ -34,7 +34,7 @@ export function sampleOf(options: MemberOptions, parts: BuiltParts): MemberSampl
     failsWrites,
     isImpaired: isLagging || failsWrites,
     voterCount: parts.node.raft.configuration.voters.length,
-    isWitnessReady: witness === "inactive" ? undefined : witness === "shared",
+    isWitnessReady: witness === "inactive" ? undefined : witness === "ready",
     tickDelayMs: parts.loop.tickDelayMs(),
     snapshotAppliesInProgress: parts.loop.installing,
     snapshotTransfers: parts.snapshotSender.sample(),

@@ -4,7 +4,7 @@ import { viewOf } from "./witness-view.ts";
 const FACTS = {
   failure: null,
   hasRead: true,
-  isLocationShared: true,
+  isJoined: true,
   isArchiveKnown: true,
   isTermForeign: false,
 };
@@ -13,13 +13,8 @@ const RECORD = { holder: 0n };
 test.each([
   ["later-term", RECORD, {}, /^failed .* an old copy of its disk/],
   ["later-term", null, {}, /^waiting .* member 2 is connected/],
-  [null, RECORD, { isLocationShared: false }, /^waiting .* member 2 is running and sees the same/],
-  [
-    null,
-    null,
-    { hasRead: false, isLocationShared: false },
-    /^waiting .* the witness has been read/,
-  ],
+  [null, RECORD, { isJoined: false }, /^waiting .* member 2 is running and sees the same/],
+  [null, null, { hasRead: false, isJoined: false }, /^waiting .* the witness has been read/],
   ["membership-change", RECORD, {}, /^waiting .* member 2 has confirmed/],
   ["outdated-log", RECORD, {}, /^waiting .* member 2 has sent/],
   ["outdated-log", RECORD, { isArchiveKnown: false }, /^waiting .* the archive has been read/],

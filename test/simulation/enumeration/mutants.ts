@@ -155,7 +155,7 @@ const MUTANTS = [
   guards(
     "self-managed/clean-stop.ts",
     ARCHIVE,
-    ["one stop record is enough", ">= quorumOf(voters.length)", ">= 1"],
+    ["one stop record is enough", ">= majorityOf(voters.length)", ">= 1"],
     [
       "a stop record counts although a crashed leader may have committed more",
       "lastIndex <= archivedIndex ||",

@@ -1,5 +1,5 @@
 /** Checks that a quorum of the voters has stored the image of a restore before its entry is proposed. */
-import { quorumOf } from "../../../src/self-managed/index.ts";
+import { majorityOf } from "../../../src/base/majority.ts";
 import type { Member } from "../../../src/server/index.ts";
 import { CommandKind, decodeRestoreRequest } from "../../../src/state/machine/index.ts";
 import type { Stage } from "../archive/stage.ts";
@@ -32,7 +32,7 @@ export class ImageCopies {
     const request = decodeRestoreRequest(bytes);
     if (request === null) return;
     const count = voters.filter((voter) => this.#stored.has(`${request.id} ${voter}`)).length;
-    if (count >= quorumOf(voters.length)) return;
+    if (count >= majorityOf(voters.length)) return;
     this.#stage.report("unsafe-restore", `only ${count} of ${voters.length} voters have the image`);
   }
 }

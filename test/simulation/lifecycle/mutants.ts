@@ -39,7 +39,7 @@ const SIMULATED: readonly [name: string, focus: string, ...edits: Edit[]][] = [
   [
     "every restore is rejected",
     "volumes",
-    edit(RUN, "2 * holders.length > voters.length", "false"),
+    edit(RUN, "holders.length >= majorityOf(voters.length)", "false"),
   ],
   [
     "a restore that has ended blocks the next one",
@@ -54,7 +54,7 @@ const SIMULATED: readonly [name: string, focus: string, ...edits: Edit[]][] = [
   [
     "a restore is proposed although no quorum has its image",
     "volumes",
-    edit(RUN, "2 * holders.length > voters.length", "true"),
+    edit(RUN, "holders.length >= majorityOf(voters.length)", "true"),
   ],
   [
     "an undo returns the restored state",

@@ -3,10 +3,11 @@
  * at the same time. The operator then follows the manual, and the cluster must serve the state that the model allows.
  */
 import { ArchiveProblem } from "../../../src/archive/index.ts";
+import { majorityOf } from "../../../src/base/majority.ts";
 import { RECOVERY_REJECTED } from "../../../src/base/member-paths.ts";
 import type { Disk } from "../../../src/io/index.ts";
 import type { SeededRandom } from "../../../src/io/testing/seeded-random.ts";
-import { compareLogs, quorumOf } from "../../../src/self-managed/index.ts";
+import { compareLogs } from "../../../src/self-managed/index.ts";
 import { Bucket, LINK_FAULTS } from "../archive/bucket.ts";
 import { restore } from "../archive/restores.ts";
 import { type Stage, scaled } from "../archive/stage.ts";
@@ -352,7 +353,7 @@ export class Operator {
     if (best === undefined) return;
     const { voters } = best.member!.node.raft.configuration;
     const alive = survivors.filter(({ member }) => voters.includes(member!.memberId));
-    if (alive.length >= quorumOf(voters.length)) return;
+    if (alive.length >= majorityOf(voters.length)) return;
     this.#stage.announce("recovery of the quorum", best.machine.name);
     this.#faults.hasLostDisk = false;
     this.#faults.destroyOldDisks();

@@ -1,5 +1,5 @@
 /** Makes a member resign by the rule of release 0.8.0, and exchange only what that release does with its peers. */
-import { majorityOf } from "../../../src/raft/index.ts";
+import { majorityOf } from "../../../src/base/majority.ts";
 
 /** The released format. It must not follow changes of the source. */
 const FIELDS = [

@@ -7,9 +7,9 @@ import {
   encodeRangeRequest,
 } from "../../../src/api/index.ts";
 import { utf8, utf8Text } from "../../../src/base/bytes.ts";
+import { majorityOf } from "../../../src/base/majority.ts";
 import { listContents } from "../../../src/io/index.ts";
 import type { MembershipChange } from "../../../src/raft/index.ts";
-import { quorumOf } from "../../../src/self-managed/index.ts";
 import type { Member } from "../../../src/server/index.ts";
 import type { Stage } from "../archive/stage.ts";
 import { ClientCall } from "../client-call.ts";
@@ -134,7 +134,7 @@ export class Ledger {
     const after = voters.filter((id) => id !== member).concat(kind === "add-voter" ? [member] : []);
     const isAlive = (id: bigint): boolean =>
       (this.#instancesById.get(id)?.endMs ?? 0) >= nowMs - OBSERVATION_MS;
-    if (kind !== "add-learner" && after.filter(isAlive).length < quorumOf(after.length)) {
+    if (kind !== "add-learner" && after.filter(isAlive).length < majorityOf(after.length)) {
       this.#stage.report(
         "unsafe-change",
         `${kind} of ${member.toString(16)} leaves no healthy quorum`,

@@ -74,7 +74,7 @@ const MUTANTS: readonly [name: string, focus: string, ...edits: Edit[]][] = [
     "volumes",
     edit(
       "next-change.ts",
-      "return voters.filter(({ isHealthy }) => isHealthy).length >= quorumOf(voters.length);",
+      "return voters.filter(({ isHealthy }) => isHealthy).length >= majorityOf(voters.length);",
       "return true;",
     ),
   ],
@@ -112,7 +112,7 @@ const MUTANTS: readonly [name: string, focus: string, ...edits: Edit[]][] = [
   [
     "one stop record is enough",
     "archive",
-    edit("clean-stop.ts", ">= quorumOf(voters.length)", ">= 1"),
+    edit("clean-stop.ts", ">= majorityOf(voters.length)", ">= 1"),
   ],
   [
     "a stop is clean although a crashed leader may have committed more",

@@ -2,13 +2,13 @@
 
 import { promoteTimeline } from "../../../src/archive/index.ts";
 import { endOfTimeline } from "../../../src/archive/timeline/timeline-end.ts";
+import { majorityOf } from "../../../src/base/majority.ts";
 import {
   FORMER_MEMBER,
   RECOVERY_REJECTED,
   RECOVERY_WITHOUT_ARCHIVE,
 } from "../../../src/base/member-paths.ts";
 import type { SeededRandom } from "../../../src/io/testing/seeded-random.ts";
-import { quorumOf } from "../../../src/self-managed/index.ts";
 import { CLUSTER_SIZE } from "../../../src/state/cluster/index.ts";
 import { Bucket } from "../archive/bucket.ts";
 import { copyDirectory } from "../archive/disks.ts";
@@ -749,7 +749,7 @@ export class Operator {
     if (best === undefined) return false;
     const { voters } = best.member!.node.raft.configuration;
     const alive = survivors.filter(({ member }) => voters.includes(member!.memberId));
-    if (alive.length >= quorumOf(voters.length)) return false;
+    if (alive.length >= majorityOf(voters.length)) return false;
     this.#stage.announce("recovery of the quorum", best.machine.name);
     this.#mayLoseWrites = true;
     this.#keptRevision = best.member!.state.store.revision();

@@ -108,7 +108,7 @@ function faultsOf(pair: Pair, random) {
     },
     "cut until a snapshot is needed": async (_, ms) => {
       cut(6000 + ms);
-      await pair.until(() => machines.some((each) => pair.isAlone(each)), 6000);
+      await pair.until(() => machines.some((each) => pair.holdsWitness(each)), 6000);
       const leader = site.leader();
       if (leader?.isServing)
         await Promise.all(Array.from({ length: 80 }, () => history.write(leader)));

@@ -49,12 +49,12 @@ export class Pair {
     const { afterEvent } = stage.world;
     stage.world.afterEvent = () => {
       afterEvent();
-      if (this.machines.every((machine) => this.isAlone(machine)))
+      if (this.machines.every((machine) => this.holdsWitness(machine)))
         stage.report("two-leaders", "both members count alone");
     };
   }
 
-  isAlone({ instance }: Machine): boolean {
+  holdsWitness({ instance }: Machine): boolean {
     const raft = instance?.member?.node.raft;
     return raft?.countedVoters.length === 1 && raft.configuration.voters.length === 2;
   }
@@ -87,7 +87,7 @@ export class Pair {
     const isSettled = () =>
       machines.every((each) => each.instance?.isServing && !each.instance.isStopping) &&
       site.leader() !== undefined &&
-      this.#isShared() &&
+      this.#isWitnessReady() &&
       isReady();
     await this.require("the members do not share the witness", isSettled, SETTLE_MS);
     const leader = site.leader()?.machine ?? machines[0];
@@ -96,11 +96,11 @@ export class Pair {
   }
 
   /** Views may be outdated, so both members must have read the same record, which still exists. */
-  #isShared(): boolean {
+  #isWitnessReady(): boolean {
     const names = [...this.store.files.store.objects.keys()];
     const nonces = this.machines.map((machine) =>
-      this.viewOf(machine).state === "shared"
-        ? machine.instance.member.node.raft.witnessState().record.nonce
+      this.viewOf(machine).state === "ready"
+        ? machine.instance.member.node.raft.claimState().record.nonce
         : undefined,
     );
     const textOf = (name) => utf8Text(this.store.files.store.objects.get(name));

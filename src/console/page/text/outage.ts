@@ -1,5 +1,6 @@
 /** Describes an outage by its consequence, and claims only what the serving member knows. */
 import type { MemberStatus } from "../../../api/answers/index.ts";
+import { majorityOf } from "../../../base/majority.ts";
 
 export interface Outage {
   readonly consequence: string;
@@ -21,7 +22,7 @@ export function unreachableOutage(name: string | undefined): Outage {
 export function outageOf(status: MemberStatus): Outage | null {
   const { name, voters, connectedVoters, alarms } = status;
   const connected = `${connectedVoters} of ${voters} voting members`;
-  const quorum = Math.floor(voters / 2) + 1;
+  const quorum = majorityOf(voters);
   if (!status.hasLeader && voters === 0) {
     return {
       consequence: `No keys are served: ${name} has not joined its cluster yet.`,

@@ -10,6 +10,7 @@
  * be repeated.
  */
 
+import { majorityOf } from "../../../base/majority.ts";
 import { Database } from "../../../database/index.ts";
 import { moveTree } from "../../../io/index.ts";
 import type { PeerAddress } from "../../../peer/index.ts";
@@ -159,7 +160,7 @@ function requireQuorum(
   self: Member,
 ): void {
   const voters = members.filter((member) => !member.isLearner);
-  const quorum = Math.floor(voters.length / 2) + 1;
+  const quorum = majorityOf(voters.length);
   const ready = new Set(statuses.filter(({ hasLeader }) => hasLeader).map((s) => s.memberId));
   const answering = voters.filter(({ id }) => id !== self.id && ready.has(id)).length;
   if (answering >= quorum) return;
