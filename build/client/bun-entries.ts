@@ -3,7 +3,7 @@
  * Each function that starts a member has a file of its own, so that a program without it does not grow.
  */
 import { join } from "node:path";
-import { memberScriptKey } from "../../src/base/embedding.ts";
+import { memberScriptKey } from "../../src/base/self-start.ts";
 import { BUNDLE_CONSTANTS } from "../executable.ts";
 
 const STARTERS: Readonly<Record<string, string>> = {

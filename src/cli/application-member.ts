@@ -3,7 +3,7 @@
  * application starts itself with this script as a preload. Its own code would run next, so the script never finishes.
  */
 import { existsSync } from "node:fs";
-import { OWN_EXECUTABLE, selfStartEnvironment } from "../base/embedding.ts";
+import { OWN_EXECUTABLE, selfStartEnvironment } from "../base/self-start.ts";
 import { setUpRuntime } from "./runtime-setup.ts";
 
 if (existsSync(OWN_EXECUTABLE)) process.execPath = OWN_EXECUTABLE;

@@ -1,5 +1,5 @@
 /** Finds out how to run another command of this program. */
-import { EMBEDDED_PATH } from "../base/embedding.ts";
+import { EMBEDDED_PATH } from "../base/self-start.ts";
 
 /** Returns the program and its first arguments. Its name must be `cairn` when it is called. */
 export function ownProgram(): readonly string[] {

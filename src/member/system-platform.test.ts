@@ -2,7 +2,7 @@ import { afterAll, beforeAll, expect, spyOn, test } from "bun:test";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { BUCKET_RECOVERED, RETRYING_REQUEST } from "../base/embedding.ts";
+import { BUCKET_RECOVERED, RETRYING_REQUEST } from "../base/embedding-messages.ts";
 import { silentLogger } from "../io/index.ts";
 import { recordRestoredRevision } from "../storage/start/restored-revision.ts";
 import * as archives from "./archive/open-archive.ts";

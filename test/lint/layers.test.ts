@@ -131,9 +131,10 @@ test("a member leaves the process to its host", () => {
 
 test("only the policy knows how a member is embedded", () => {
   const lower = product.filter(({ path }) => /^src\/(server|storage|archive)\//.test(path));
-  expect(lower.filter((each) => targetOf(each) === "src/base/embedding.ts").map(at)).toEqual([]);
+  const embedding = /^src\/base\/(embedding|control-protocol|archive-option|shared-quota)/;
+  expect(lower.filter((each) => embedding.test(targetOf(each))).map(at)).toEqual([]);
   const readers = sourceFiles("src/member").filter(({ text }) =>
-    /\bembedding\b(?!\.ts|\?:)/.test(codeOf(text)),
+    /\bembedding\b(?!\.ts|-messages|\?:)/.test(codeOf(text)),
   );
   expect(readers.map(({ path }) => path)).toEqual(["src/member/policy.ts"]);
 });

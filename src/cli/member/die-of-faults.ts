@@ -4,7 +4,7 @@
  */
 
 import { TakenOver } from "../../archive/index.ts";
-import { UNARCHIVED_STOP } from "../../base/embedding.ts";
+import { UNARCHIVED_STOP } from "../../base/embedding-messages.ts";
 import { NewerFormat } from "../../base/newer-format.ts";
 import { TreeDamage } from "../../bbolt/index.ts";
 import { DatabaseDamage } from "../../database/index.ts";

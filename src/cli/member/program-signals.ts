@@ -1,5 +1,7 @@
 /** Ties the life of an embedded member to that of its program. `PROGRAM_VARIABLE` describes the protocol. */
-import { AWAITING_CALL, PROGRAM_VARIABLE } from "../../base/embedding.ts";
+
+import { PROGRAM_VARIABLE } from "../../base/embedding.ts";
+import { AWAITING_CALL } from "../../base/embedding-messages.ts";
 import type { Logger } from "../../io/index.ts";
 
 /** Maximum time for which a member serves after a signal. systemd kills a service after 90 seconds by default. */

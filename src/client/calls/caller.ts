@@ -15,7 +15,7 @@ import {
   RPCS,
   type RpcRow,
 } from "../../api/index.ts";
-import { BUCKET_UNAVAILABLE } from "../../base/embedding.ts";
+import { BUCKET_UNAVAILABLE } from "../../base/embedding-messages.ts";
 import type { Clock } from "../../io/index.ts";
 import type { CallOptions } from "./options.ts";
 

@@ -10,7 +10,7 @@ import {
   statSync,
 } from "node:fs";
 import { dirname } from "node:path";
-import { STORE_MISSING } from "../../base/embedding.ts";
+import { STORE_MISSING } from "../../base/embedding-messages.ts";
 import { memberPaths } from "../../base/member-paths.ts";
 import { continuesRun, parseRuns, RUNS_FILE, type StoreRun } from "../../base/member-runs.ts";
 import { MemberError } from "./member-error.ts";

@@ -1,5 +1,5 @@
 import { expect, mock, spyOn, test } from "bun:test";
-import { UNARCHIVED_STOP } from "../../base/embedding.ts";
+import { UNARCHIVED_STOP } from "../../base/embedding-messages.ts";
 import { ErrorHandlers } from "./error-handlers.ts";
 import { warningPrinter } from "./member-log.ts";
 

@@ -1,6 +1,6 @@
 /** Reads a member's log, and shows a program what an operator would be warned of. */
 import type { Readable } from "node:stream";
-import { UNARCHIVED_STOP } from "../../base/embedding.ts";
+import { UNARCHIVED_STOP } from "../../base/embedding-messages.ts";
 import { clock } from "./clock.ts";
 
 interface LogEntry {

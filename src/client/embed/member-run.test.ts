@@ -5,7 +5,7 @@ import {
   BUCKET_UNAVAILABLE,
   RETRYING_REQUEST,
   RETRYING_START,
-} from "../../base/embedding.ts";
+} from "../../base/embedding-messages.ts";
 import { SimClock } from "../../io/testing/sim-clock.ts";
 import { clock } from "./clock.ts";
 import { onFreePorts } from "./free-ports.ts";

@@ -1,12 +1,13 @@
 /** A member that runs for this program: it is followed by its log. */
+
+import { LOCAL_ORIGIN } from "../../base/embedding.ts";
 import {
   AWAITING_CALL,
   BUCKET_RECOVERED,
   BUCKET_UNAVAILABLE,
-  LOCAL_ORIGIN,
   RETRYING_REQUEST,
   RETRYING_START,
-} from "../../base/embedding.ts";
+} from "../../base/embedding-messages.ts";
 import { poll, type Timer } from "../../io/index.ts";
 import { clock } from "./clock.ts";
 import { MemberError } from "./member-error.ts";

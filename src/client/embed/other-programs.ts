@@ -1,7 +1,7 @@
 /** This program's side of the control lines with which the programs of a directory agree on its history. */
 import { randomInt } from "node:crypto";
 import type { Socket } from "node:net";
-import { CONTROL_LINES } from "../../base/embedding.ts";
+import { CONTROL_LINES } from "../../base/control-protocol.ts";
 import { MemberError } from "./member-error.ts";
 
 /** Distinguishes the threads of a process. Loading `node:worker_threads` for its ID would delay every program. */

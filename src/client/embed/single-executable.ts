@@ -4,12 +4,8 @@
  */
 import { existsSync, lstatSync, readdirSync, realpathSync, statSync } from "node:fs";
 import { dirname, join, relative, sep } from "node:path";
-import {
-  EMBEDDED_PATH,
-  memberScriptKey,
-  OWN_EXECUTABLE,
-  PROGRAM_VARIABLE,
-} from "../../base/embedding.ts";
+import { PROGRAM_VARIABLE } from "../../base/embedding.ts";
+import { EMBEDDED_PATH, memberScriptKey, OWN_EXECUTABLE } from "../../base/self-start.ts";
 import { warnOnce } from "../index.ts";
 import { MemberError } from "./member-error.ts";
 

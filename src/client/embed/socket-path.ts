@@ -7,7 +7,7 @@ import { createHash, randomBytes } from "node:crypto";
 import { accessSync, chmodSync, constants, existsSync, lstatSync, mkdirSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join, resolve } from "node:path";
-import { CONTROL_SUFFIX } from "../../base/embedding.ts";
+import { CONTROL_SUFFIX } from "../../base/control-protocol.ts";
 import { MemberError } from "./member-error.ts";
 
 const PRIVATE_MODE = 0o700;

@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test";
-import { ARCHIVE_OMITTED_FILE } from "../../base/embedding.ts";
+import { ARCHIVE_OMITTED_FILE } from "../../base/archive-option.ts";
 import { MemberWorld } from "../../server/testing/member-world.ts";
 import { writeTextFile } from "../../storage/index.ts";
 import { EPOCH_FILE } from "./epoch-file.ts";

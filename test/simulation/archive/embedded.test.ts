@@ -1,7 +1,7 @@
 // Scripted runs of the member that `open` starts for a bucket.
 import { expect, test } from "bun:test";
 import { findEnd, readNextObject } from "../../../src/archive/index.ts";
-import { BUCKET_UNAVAILABLE } from "../../../src/base/embedding.ts";
+import { BUCKET_UNAVAILABLE } from "../../../src/base/embedding-messages.ts";
 import { runScenario } from "./scenario.ts";
 
 const runOpened = (script) => runScenario("synced", script, { embedding: "opened" }, true);

@@ -1,7 +1,7 @@
 // The format of a shared store, and the stores and buckets that are refused.
 import { expect, test } from "bun:test";
 import { HEAD } from "../../../src/archive/shared/head.ts";
-import { SHARED_QUOTA_BYTES } from "../../../src/base/embedding.ts";
+import { SHARED_QUOTA_BYTES } from "../../../src/base/shared-quota.ts";
 import { NEWEST_COMMAND } from "../../../src/state/machine/index.ts";
 import { keysOf, SHORT_LOG, scenario } from "./scenario.ts";
 

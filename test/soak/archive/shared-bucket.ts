@@ -7,7 +7,7 @@ import assert from "node:assert/strict";
 import { rmSync } from "node:fs";
 import { ArchiveFiles, readHead } from "../../../src/archive/index.ts";
 import { TEST_TOOLS } from "../../../src/archive/testing/archived-log.ts";
-import { SHARED_QUOTA_BYTES } from "../../../src/base/embedding.ts";
+import { SHARED_QUOTA_BYTES } from "../../../src/base/shared-quota.ts";
 import { SystemClock } from "../../../src/io/index.ts";
 import { SeededRandom } from "../../../src/io/testing/seeded-random.ts";
 import { testSeed } from "../../../src/io/testing/test-seed.ts";

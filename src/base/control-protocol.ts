@@ -1,0 +1,40 @@
+/** The protocol between the member of a directory and the programs that share it. */
+import type { Backup } from "./archive-option.ts";
+import { CAIRN_VERSION } from "./version.ts";
+
+/**
+ * Suffix of a shared member's control socket, whose path is the same in every run. The client socket has a random
+ * suffix of the same length instead, so that its address cannot reach a later run.
+ *
+ * Each program keeps a connection to the control socket, and both sides send lines. The program begins with its
+ * `greetingOf`, and `cairn ctl` with `CONTROL_LINES.tool`. When the member is ready, it responds with its own and
+ * its URL, and then sends its warnings. Every release must keep this exchange, so that it can tell why it cannot share
+ * a directory with another, and so that `cairn ctl` works with all of them.
+ */
+export const CONTROL_SUFFIX = ".control";
+
+/** The settings of a member or a program. Up to 0.16.0, a member turned programs with other ones away. */
+export function greetingOf(backup?: Backup): string {
+  if (!backup?.archive) return CAIRN_VERSION;
+  const key = backup.keyFile && ` and the key file ${JSON.stringify(backup.keyFile)}`;
+  return `${CAIRN_VERSION} with the archive ${JSON.stringify(backup.archive)}${key}`;
+}
+
+/** First words of the lines on the control socket. Durations are in milliseconds, or `Infinity`. */
+export const CONTROL_LINES = {
+  /** From `cairn ctl`, in place of a version. */
+  tool: "tool",
+  /** From a program, followed by its process ID, its thread ID and the history that it wants. */
+  history: "history",
+  /** From the member, followed by the longest history that any other program wants. */
+  others: "others",
+  /** From a program that is about to change the retention. The member echoes it once no other program can interfere. */
+  lock: "lock",
+  unlock: "unlock",
+  /** From a member that has outlived its starter. A program that can start the next one responds with `replace`. */
+  orphaned: "orphaned",
+  /** From a program that will start the next member. The member passes it on to the other programs, and exits. */
+  replace: "replace",
+  /** From a program. The member closes the connection, after it has stopped if that was the last program. */
+  close: "close",
+} as const;
