@@ -2,6 +2,7 @@ import { expect, test } from "bun:test";
 import { AesKey } from "../../io/bun/aes-key.ts";
 import { ObjectStoreError } from "../../io/index.ts";
 import { FaultStore } from "../../io/testing/fault-store.ts";
+import { timeUntilSettled } from "../../io/testing/settle.ts";
 import { SimClock } from "../../io/testing/sim-clock.ts";
 import { markCurrent } from "../catalog/current-timeline.ts";
 import { ArchiveFiles } from "../format/archive-files.ts";
@@ -63,4 +64,19 @@ test("a store that does not respond gets one request, however many checks time o
   clock.advance(60_000);
   await Promise.all([first, check.refresh(0)]);
   expect([check.result, count]).toEqual(["timeout", 1]);
+});
+
+test("a check on demand notices a denial right after a good check, at a bounded rate", async () => {
+  const store = await usedStore();
+  const { check, clock } = memberOf(store);
+  await check.refresh(0);
+  store.list = deny;
+  await check.refresh(60_000);
+  expect(check.result).toBe("ok");
+  await check.refresh(0);
+  expect(check.result).toBe("unreadable");
+
+  const startMs = clock.monotonicMs();
+  for (let i = 0; i < 10; i++) await timeUntilSettled(clock, check.refresh(0));
+  expect(clock.monotonicMs() - startMs).toBeGreaterThanOrEqual(10_000);
 });

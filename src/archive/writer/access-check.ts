@@ -3,14 +3,16 @@
  * which change nothing in an existing archive.
  */
 import type { ArchiveAccess } from "../../api/index.ts";
-import type { Logger } from "../../io/index.ts";
+import { type Logger, pause } from "../../io/index.ts";
 import { readCurrent } from "../catalog/current-timeline.ts";
 import type { ArchiveFiles } from "../format/archive-files.ts";
 import { isArchiveError, MissingKey, UnsuitableStore } from "../format/archive-problem.ts";
 import type { EncryptedStore } from "../format/encrypted-store.ts";
 
-/** Minimum interval between checks, because any client can request one. */
+/** Average interval between checks, because any client can request one. */
 const INTERVAL_MS = 2000;
+/** Number of checks that may come sooner, so that a repeated `doctor` need not wait. */
+const BURST = 5;
 /** Shorter than the time for which `doctor` waits for a member's page. */
 const TIMEOUT_MS = 8000;
 
@@ -20,6 +22,8 @@ export class AccessCheck {
   readonly #keys: Pick<EncryptedStore, "reloadKeys">;
   readonly #logger: Logger;
   #checkedMs = Number.NEGATIVE_INFINITY;
+  /** Time before which the next check sends no request. */
+  #allowedMs = Number.NEGATIVE_INFINITY;
   /** Null unless the requests of a check are still running, which they can be after its timeout. */
   #running: Promise<void> | null = null;
 
@@ -29,11 +33,11 @@ export class AccessCheck {
     this.#logger = logger;
   }
 
-  /** Updates the result, unless it is good and younger than `ageMsMax`. */
+  /** Updates the result, unless it is younger than `ageMsMax`. A bad result expires sooner. */
   async refresh(ageMsMax: number): Promise<void> {
     const ageMs = this.#archive.clock.monotonicMs() - this.#checkedMs;
     const lasting = this.#archive.conditions.defect() === null ? "ok" : "not-atomic";
-    if (ageMs < Math.max(INTERVAL_MS, this.result === lasting ? ageMsMax : 0)) return;
+    if (ageMs < (this.result === lasting ? ageMsMax : Math.min(ageMsMax, INTERVAL_MS))) return;
     this.#running ??= new Promise((resolve, reject) => {
       const { clock } = this.#archive;
       const timer = clock.setTimer(TIMEOUT_MS, () => {
@@ -54,6 +58,10 @@ export class AccessCheck {
 
   async #check(): Promise<ArchiveAccess> {
     const archive = this.#archive;
+    const nowMs = archive.clock.monotonicMs();
+    const waitMs = this.#allowedMs - nowMs;
+    this.#allowedMs = Math.max(this.#allowedMs, nowMs - BURST * INTERVAL_MS) + INTERVAL_MS;
+    if (waitMs > 0) await pause(archive.clock, waitMs);
     let failure: ArchiveAccess = "unreadable";
     try {
       const hasKeySource = await this.#keys.reloadKeys();
