@@ -1,4 +1,5 @@
 /** Finds the timelines that hold a moment, or throws if the archive's records do not prove them. Does no I/O. */
+import { RESTORED_REVISION_GAP } from "../../base/revision-rules.ts";
 import { MissingMoment } from "../format/archive-problem.ts";
 import type { Mark } from "../format/log-object.ts";
 import type { Moment } from "../timeline/find-moment.ts";
@@ -15,12 +16,6 @@ import {
 } from "./catalog.ts";
 import { type Period, periodAt } from "./periods.ts";
 import { mayContinue, rejectUnmarkedRivals, unmarkedTimelines } from "./unmarked.ts";
-
-/**
- * The most revisions or entries that a cluster is assumed to write before its first base. A restore raises the
- * revision by more than this.
- */
-const UNARCHIVED_MAX = 500_000_000;
 
 export interface Located {
   /** The timelines to search, the latest first. */
@@ -79,7 +74,8 @@ export function mayHaveUsed({ moments, origin }: TimelineFacts, moment: Numbered
   if (moments === null || distance(moments.newest, moment) < 0) return false;
   // A rollback always raises the revision, and its first base claims the raised one.
   const isRaised = origin === "rollback" && moment.kind === "revision";
-  return distance(moments.oldest, moment) < (isRaised ? 1 : UNARCHIVED_MAX);
+  // A cluster writes fewer revisions or entries before its first base than a restore skips.
+  return distance(moments.oldest, moment) < (isRaised ? 1 : RESTORED_REVISION_GAP);
 }
 
 /** Returns null if no timeline that was ever current reaches back to the number. */

@@ -1,4 +1,5 @@
 /** Changes the current timeline at an operator's request. */
+import { RESTORE_MARGIN_REVISIONS } from "../../base/revision-rules.ts";
 import { ObjectStoreError, pause } from "../../io/index.ts";
 import { checkKeys } from "../catalog/check-keys.ts";
 import { settleCopies } from "../catalog/copies.ts";
@@ -20,9 +21,6 @@ import { hasDatabase } from "../timeline/find-moment.ts";
 import { newestRevision, surveyArchive, surveyTimeline } from "../timeline/survey.ts";
 import { endOfTimeline, findEnd } from "../timeline/timeline-end.ts";
 import { unseenRevisions } from "../timeline/unseen-revisions.ts";
-
-/** Revisions that a running member may give out until it is fenced off. */
-const MARGIN_REVISIONS = 1_000_000_000;
 
 /** Makes a timeline the current one at an operator's request. Returns the previous one, if any. */
 export async function promoteTimeline(
@@ -108,5 +106,6 @@ async function markFoundingTimeline(
 export async function safeRevision(archive: ArchiveFiles, timeline: string): Promise<number> {
   const end = await findEnd(archive, timeline);
   const unseen = end === null ? 0 : await unseenRevisions(archive, end);
-  return newestRevision(await surveyArchive(archive)) + unseen + MARGIN_REVISIONS;
+  // The margin covers the revisions that the member gives out until it is fenced off.
+  return newestRevision(await surveyArchive(archive)) + unseen + RESTORE_MARGIN_REVISIONS;
 }

@@ -1,9 +1,10 @@
 import { expect, test } from "bun:test";
+import { RECOVERY_REVISIONS_MIN } from "../../base/revision-rules.ts";
 import { MemoryDisk } from "../../io/index.ts";
 import { ArchiveFixture } from "../testing/archive-fixture.ts";
 import { ScriptedCluster } from "../testing/scripted-cluster.ts";
 import { storeImage } from "../writer/store-image.ts";
-import { announceRevision, RECOVERY_REVISIONS_MIN } from "./unseen-revisions.ts";
+import { announceRevision } from "./unseen-revisions.ts";
 
 test("a takeover skips to the revision of a recovery once, although earlier entries were archived since", async () => {
   const fixture = new ArchiveFixture();

@@ -1,6 +1,6 @@
 /** Estimates from above how far the revision may have advanced after the end of an archived log. */
 import { EMPTY_BYTES } from "../../base/bytes.ts";
-import { RESTORE_MARGIN_REVISIONS } from "../../state/machine/index.ts";
+import { RESTORE_MARGIN_REVISIONS, unarchivedRevisions } from "../../base/revision-rules.ts";
 import type { ArchiveFiles } from "../format/archive-files.ts";
 import { unlessDamaged, unlessKeyIsMissing } from "../format/archive-problem.ts";
 import { PROPOSAL_DELAY_MS_MAX, readImage } from "../format/images.ts";
@@ -14,25 +14,14 @@ import {
 import { newestRevision, surveyArchive } from "./survey.ts";
 import type { Position } from "./timeline-end.ts";
 
-/** More revisions than the lost members can have given out without a survivor, even if it has missed a few restores. */
-export const RECOVERY_REVISIONS_MIN = 10_000_000_000;
-/** More revisions than anybody gives out between two objects. */
-const UNSEEN_REVISIONS = 1_000_000;
-/** Revisions to skip for each millisecond without an object, as while the store does not answer. */
-const REVISIONS_PER_MS = 100;
-/** The key index counts to 2^48, and clocks may be wrong by years. */
-const UNSEEN_REVISIONS_MAX = 100_000_000_000;
-
 /** Returns more revisions than the instance before can have given out since the end of the archived log. */
 export async function unseenRevisions(archive: ArchiveFiles, end: Position): Promise<number> {
   const [announced, restored] = await Promise.all([
     announcedRevisions(archive, end),
     restoredRevisions(archive, end),
   ]);
-  const jumps = announced + restored;
-  if (end.wallMs === undefined) return jumps + UNSEEN_REVISIONS_MAX;
-  const sinceMs = Math.ceil(Math.abs(archive.clock.wallMs() - end.wallMs));
-  return jumps + Math.min(UNSEEN_REVISIONS_MAX, UNSEEN_REVISIONS + sinceMs * REVISIONS_PER_MS);
+  const sinceMs = end.wallMs === undefined ? Infinity : archive.clock.wallMs() - end.wallMs;
+  return announced + restored + unarchivedRevisions(sinceMs);
 }
 
 /** Records a revision to which a member is about to jump, because it may serve before that entry is archived. */

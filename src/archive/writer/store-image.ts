@@ -1,6 +1,6 @@
 /** Stores the image of a restore, which must be in the archive before its log entry is proposed. */
+import { RESTORE_MARGIN_REVISIONS } from "../../base/revision-rules.ts";
 import type { Disk } from "../../io/index.ts";
-import { RESTORE_MARGIN_REVISIONS } from "../../state/machine/index.ts";
 import type { ArchiveFiles } from "../format/archive-files.ts";
 import { bufferSizes } from "../format/buffer-sizes.ts";
 import { ObjectKind } from "../format/envelope.ts";

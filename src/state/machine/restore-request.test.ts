@@ -12,7 +12,6 @@ import {
   requestForImage,
   restoreRequestOf,
   revisionAfterRestore,
-  revisionByClock,
 } from "./restore-request.ts";
 import { CommandLog } from "./testing/command-log.ts";
 import { commandOf } from "./testing/machine-fixture.ts";
@@ -80,29 +79,6 @@ test("the revision after a restore is above those of the cluster, the source and
     requestForImage(id, { sourceRevision: 5, lastRevision }, true);
   expect([requestFor(2 ** 47 - 2), revisionAfterRestore(9, REQUEST)]).toEqual([REQUEST, 2 ** 47]);
   expect(() => requestFor(2 ** 47 - 1)).toThrow("must not exceed");
-});
-
-const DAY_MS = 86_400_000;
-const RESTORED_MS = Date.UTC(2027);
-const RESTORED = revisionByClock({ revision: 7, wallMs: 0 }, RESTORED_MS);
-
-test.each([
-  ["a backup without a time", { revision: RESTORED, wallMs: 0 }],
-  ["a backup with later writes", { revision: RESTORED + 50, wallMs: RESTORED_MS + 5 }],
-  ["a backup after a second restore", { revision: RESTORED + 1e9, wallMs: RESTORED_MS + 5 }],
-  ["a backup after a forced start", { revision: RESTORED + 1e10, wallMs: RESTORED_MS + 5 }],
-])("%s is restored higher every time, until the clock overtakes its margin", (_, source) => {
-  const after = (ms) => revisionByClock(source, RESTORED_MS + ms);
-  expect(after(-DAY_MS)).toBe(source.revision + 1e9);
-  for (let ms = 1000; ms < 20 * DAY_MS; ms *= 2) {
-    expect(after(ms + 1000) - after(ms)).toBeWithin(1000, 10_001);
-  }
-  expect(after(20 * DAY_MS)).toBe(RESTORED + 200 * DAY_MS);
-});
-
-test("a source without a time is no older than its revision", () => {
-  const source = { revision: RESTORED + 1e9, wallMs: 1000 };
-  expect(revisionByClock(source, RESTORED_MS + 1000)).toBe(RESTORED + 2e9);
 });
 
 test("only the command that raises the revision has a raise", () => {

@@ -2,7 +2,7 @@
 import { afterAll, beforeAll, expect, setSystemTime, test } from "bun:test";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { revisionByClock } from "../../../state/machine/index.ts";
+import { revisionByClock } from "../../../base/revision-rules.ts";
 import { startControlMember } from "../testing/control-member.ts";
 
 const work = mkdtempSync(`${tmpdir()}/cairn-rebuild-`);

@@ -1,7 +1,7 @@
+import type { RestorePoint } from "../../../base/revision-rules.ts";
 import { latestRevision } from "../../../database/index.ts";
 import type { Disk } from "../../../io/index.ts";
 import { WriteTimes } from "../../../mvcc/index.ts";
-import type { RestorePoint } from "../../../state/machine/index.ts";
 import { openFileDatabase } from "../file-store.ts";
 
 /** Returns the revision of a verified database or snapshot, and the latest time that it has recorded. */

@@ -10,7 +10,7 @@ import { findContest, judgeContest } from "../../../../src/archive/catalog/unpro
 import { nextTimeline, ofCluster } from "../../../../src/archive/format/names.ts";
 import { ArchiveProblem } from "../../../../src/archive/index.ts";
 import { isRestoredBy, removedBy } from "../../../../src/archive/writer/sleep.ts";
-import { RESTORE_MARGIN_REVISIONS } from "../../../../src/state/machine/index.ts";
+import { RESTORE_MARGIN_REVISIONS } from "../../../../src/base/revision-rules.ts";
 import { count, demand } from "../explore.ts";
 import { checkAppend } from "./checks.ts";
 import { append, contains, EMPTY, hasWritesOf, type Log, last, lists, upTo } from "./log.ts";

@@ -1,5 +1,5 @@
 /** A model of a cluster on three machines: the events that may happen to it, and the states that they begin from. */
-import { RESTORE_MARGIN_REVISIONS } from "../../../../src/state/machine/index.ts";
+import { RESTORE_MARGIN_REVISIONS } from "../../../../src/base/revision-rules.ts";
 import { type Event, type Model, play } from "../explore.ts";
 import { current, find, hasAccess, promote, upload } from "./archive.ts";
 import { isOutdated } from "./checks.ts";

@@ -1,5 +1,5 @@
 /** An operator who follows docs/guides/recovery.md. From every state, that must lead to a healthy cluster. */
-import { RECOVERY_REVISIONS_MIN } from "../../../../src/archive/index.ts";
+import { RECOVERY_REVISIONS_MIN } from "../../../../src/base/revision-rules.ts";
 import { count, demand } from "../explore.ts";
 import { chooseTimeline, current, find, hasAccess, promote } from "./archive.ts";
 import { continueWith, isOutdated, latestEra } from "./checks.ts";

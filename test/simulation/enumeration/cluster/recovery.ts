@@ -1,6 +1,7 @@
 /** Carries out `recover-quorum`, as `leaderlessStep` and `planRecovery` decide. */
 import { isTakenOver } from "../../../../src/archive/catalog/own-timeline.ts";
-import { RECOVERY_REVISIONS_MIN, recoveryToken } from "../../../../src/archive/index.ts";
+import { recoveryToken } from "../../../../src/archive/index.ts";
+import { RECOVERY_REVISIONS_MIN } from "../../../../src/base/revision-rules.ts";
 import { planRecovery } from "../../../../src/member/recovery/plan-recovery.ts";
 import { count, demand } from "../explore.ts";
 import {
