@@ -2,16 +2,21 @@
 //
 //   bun test/soak/cluster-faults.ts [--minutes 10] [--seed N] [--kind cairn|etcd | --binary PATH] [--round-seconds 45]
 //       [--fault NAME]... [--size 3] [--election-ms 500] [--clients 8] [--pause-ms 25] [--preload-megabytes 0]
-//       [--flag=FLAG]... [--witness] [--verbose]
+//       [--flag=FLAG]... [--witness [--late-requests]] [--verbose]
 //
 // Every round has its own cluster and the seed after that of the round before. --fault runs only these, in order.
 // --witness runs two members, with a directory in the rounds of even seeds and a bucket in the others.
+// With --late-requests, every round has a bucket behind a proxy that delays, repeats and drops requests.
 // cluster-faults.test.ts runs a short fixed one in every test run.
 
 import { parseArgs } from "node:util";
 import { faultRound, type RoundResult } from "../support/cluster/fault-round.ts";
 import { type FaultName, faultNames } from "../support/cluster/faults.ts";
-import { witnessBucket, witnessDirectory } from "../support/cluster/witness-store.ts";
+import {
+  witnessBehindProxy,
+  witnessBucket,
+  witnessDirectory,
+} from "../support/cluster/witness-store.ts";
 import { snapshotFlags } from "../support/faults/catalog.ts";
 import { type MemberKind, serverCommand } from "../support/reference-etcd.ts";
 
@@ -30,10 +35,12 @@ const { values } = parseArgs({
     "pause-ms": { type: "string", default: "25" },
     "preload-megabytes": { type: "string", default: "0" },
     witness: { type: "boolean", default: false },
+    "late-requests": { type: "boolean", default: false },
     verbose: { type: "boolean", default: false },
   },
 });
 
+if (values["late-requests"] && !values.witness) throw new Error("--late-requests needs --witness");
 const command = values.binary ? [values.binary] : serverCommand(values.kind as MemberKind);
 const flags = [...snapshotFlags(values.kind as MemberKind), ...values.flag];
 const asked = values.fault as FaultName[];
@@ -48,8 +55,7 @@ const endMs = performance.now() + Number(values.minutes) * 60_000;
 
 for (let seed = Number(values.seed); performance.now() < endMs; seed++) {
   const startMs = performance.now();
-  const openWitness = seed % 2 === 0 ? witnessDirectory : witnessBucket;
-  await using witness = values.witness ? openWitness() : undefined;
+  await using witness = values.witness ? openWitness(seed) : undefined;
   const result = await faultRound({
     witness,
     command,
@@ -65,6 +71,8 @@ for (let seed = Number(values.seed); performance.now() < endMs; seed++) {
     log: values.verbose ? (line) => say(`  ${line}`) : undefined,
   });
   add(result);
+  for (const [name, count] of witness?.faults ?? [])
+    faultCounts.set(name, (faultCounts.get(name) ?? 0) + count);
   const seconds = ((performance.now() - startMs) / 1000).toFixed(1);
   const { operations, unknown, lastRevision, violations } = result;
   const count = [...result.faults.values()].reduce((sum, each) => sum + each, 0);
@@ -85,6 +93,11 @@ for (const [name, count] of sorted(faultCounts)) say(`  ${count} x ${name}`);
 say("errors that clients saw:");
 for (const [name, count] of sorted(errorCounts).slice(0, 25)) say(`  ${count} x ${name}`);
 process.exit(totals.violations === 0 ? 0 : 1);
+
+function openWitness(seed: number) {
+  if (values["late-requests"]) return witnessBehindProxy(seed);
+  return seed % 2 === 0 ? witnessDirectory() : witnessBucket();
+}
 
 function add(result: RoundResult): void {
   totals.rounds++;

@@ -4,6 +4,7 @@ import { mkdirSync, mkdtempSync, readdirSync, renameSync, rmSync, symlinkSync } 
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { S3StandIn } from "../../e2e/archive/s3-stand-in.ts";
+import { LateProxy } from "./late-proxy.ts";
 
 export interface WitnessStore extends AsyncDisposable {
   readonly flag: string;
@@ -13,6 +14,8 @@ export interface WitnessStore extends AsyncDisposable {
   recordCount(): number;
   /** Begins an outage, and returns the function that ends it. */
   fail(): () => void;
+  /** Number of requests that a proxy has disturbed, by kind. */
+  readonly faults?: ReadonlyMap<string, number>;
 }
 
 /** During an outage, every request fails at once. */
@@ -41,8 +44,7 @@ export function witnessDirectory(): WitnessStore {
 }
 
 /** During an outage, requests hang. They take effect when it ends, even if their sender has given up. */
-export function witnessBucket(): WitnessStore {
-  const bucket = new S3StandIn();
+export function witnessBucket(bucket = new S3StandIn()): WitnessStore {
   return {
     flag: "--witness=s3://bucket/cluster",
     wrapper: ["env", ...Object.entries(bucket.environment).map((pair) => pair.join("="))],
@@ -57,5 +59,20 @@ export function witnessBucket(): WitnessStore {
       return resolve;
     },
     [Symbol.asyncDispose]: () => bucket[Symbol.asyncDispose](),
+  };
+}
+
+/** A bucket that also executes single requests late, twice or never, at any time. */
+export function witnessBehindProxy(seed: number): WitnessStore {
+  const bucket = new S3StandIn();
+  const proxy = new LateProxy(bucket.environment.AWS_ENDPOINT_URL, seed);
+  bucket.environment.AWS_ENDPOINT_URL = proxy.origin;
+  return {
+    ...witnessBucket(bucket),
+    faults: proxy.counts,
+    async [Symbol.asyncDispose]() {
+      await proxy[Symbol.asyncDispose]();
+      await bucket[Symbol.asyncDispose]();
+    },
   };
 }
