@@ -14,6 +14,7 @@ import { incidents } from "./incidents.ts";
 import { lifecycleMutants } from "./lifecycle/mutants.ts";
 import { managedMutants } from "./managed/mutants.ts";
 import { sharingMutants } from "./sharing/mutants.ts";
+import { witnessMutants } from "./witness/mutants.ts";
 
 const mutants = [
   ...incidents,
@@ -24,6 +25,7 @@ const mutants = [
   ...lifecycleMutants,
   ...diskMutants,
   ...sharingMutants,
+  ...witnessMutants,
   ...planMutants,
   ...raftMutants,
 ];

@@ -64,7 +64,7 @@ const ROWS: readonly Row[] = [
     "src/archive/writer/archiver.test.ts",
     "is not merged in part",
     "archive/format/archive-files.ts",
-    "await paced(this.tools, checkObjects(this.tools, name, bytes, last - first + 1));",
+    "await paced(this.tools, checking).catch((error) => this.noteAndThrow(name, error));",
     "",
   ],
   [
