@@ -5,7 +5,7 @@ import { type ObjectStore, RetryingStore } from "../../../src/io/index.ts";
 import { FaultStore } from "../../../src/io/testing/fault-store.ts";
 import type { SeededRandom } from "../../../src/io/testing/seeded-random.ts";
 import { SimProcess } from "../sim-process.ts";
-import { GOOD_STORE, type RequestFate, SimStore } from "../sim-store.ts";
+import { GOOD_STORE, type LateRequest, type RequestFate, SimStore } from "../sim-store.ts";
 import { MINUTE_MS, type Stage, scaled } from "./stage.ts";
 
 /**
@@ -26,6 +26,18 @@ interface ActiveFault {
 export type Trap = (process: SimProcess, request: string) => RequestFate | null;
 
 const LATE_MS_MAX = 5 * MINUTE_MS;
+/** What the sender of a stray request sees. */
+const STRAY_OUTCOMES = [
+  "answered",
+  "answered",
+  "answered",
+  "doubled",
+  "rejected",
+  "dropped",
+  "unanswered",
+] as const;
+/** A read changes nothing when it arrives late, so it strays less often. */
+const STRAY_READS_SHARE = 0.1;
 /** Objects that a restore reads, as opposed to those that coordinate the writers. */
 const HISTORY = /^timelines\/|\/(?:log|merged|base|part)\//;
 const NO_COMPRESSION = {
@@ -37,6 +49,10 @@ export class Bucket {
   /** The archive without faults, for checks and for the operator's commands. */
   readonly files: ArchiveFiles;
   readonly traps = new Set<Trap>();
+  /** Like a trap, but neither a fate nor `heal` removes it. */
+  script: Trap = () => null;
+  /** Chance that a write or a removal takes effect late, twice or never. `heal` does not change it. */
+  strayChance = 0;
   /** Time at which the last delayed request arrives. */
   lastArrivalMs = 0;
   /** Called with each new object, and with the process that last tried to create it. */
@@ -121,13 +137,14 @@ export class Bucket {
     this.#faults.push({ kind, process, untilMs: stage.nowMs + durationMs });
   }
 
+  /** The copies of requests that are still on their way. */
+  get lateRequests(): Set<LateRequest> {
+    return this.#store.lateRequests;
+  }
+
   /** Returns the fate of a request that takes effect seconds or minutes from now. */
   late(): RequestFate {
-    const delayMs = scaled(this.#random, 2000, LATE_MS_MAX);
-    this.#stage.count("late request");
-    this.#stage.trouble(100, this.#stage.nowMs + delayMs);
-    this.lastArrivalMs = Math.max(this.lastArrivalMs, this.#stage.nowMs + delayMs);
-    return { delayMs, outcome: "answered" };
+    return { delayMs: this.#drawLateMs(2000), outcome: "answered" };
   }
 
   heal(): void {
@@ -135,10 +152,31 @@ export class Bucket {
     this.traps.clear();
   }
 
+  /** Any outcome may be followed by a copy, because neither a response nor an error shows that a request has ended. */
+  #stray(request: string): RequestFate {
+    const outcome = this.#random.pick(STRAY_OUTCOMES);
+    const hasCopy = outcome === "answered" || this.#random.chance(0.7);
+    this.#stage.count(`stray ${request.split(" ")[0]}`);
+    this.#stage.world.note(`stray request, ${outcome}: ${request}`);
+    if (outcome !== "answered") this.#stage.trouble(2000);
+    const copyAfterMs = hasCopy ? this.#drawLateMs(100) : undefined;
+    return { delayMs: this.#latencyMs, outcome, copyAfterMs };
+  }
+
+  #drawLateMs(minMs: number): number {
+    const delayMs = scaled(this.#random, minMs, LATE_MS_MAX);
+    this.#stage.count("late request");
+    this.#stage.trouble(100, this.#stage.nowMs + delayMs);
+    this.lastArrivalMs = Math.max(this.lastArrivalMs, this.#stage.nowMs + delayMs);
+    return delayMs;
+  }
+
   #fateOf(process: SimProcess, request: string): RequestFate {
     // A process that has ended sends nothing, even if some of its promises are still settling.
     if (process.life > 0) return { delayMs: 0, outcome: "dropped" };
     this.#senders.set(request, process);
+    const scripted = this.script(process, request);
+    if (scripted !== null) return scripted;
     for (const trap of this.traps) {
       const fate = trap(process, request);
       if (fate === null) continue;
@@ -152,8 +190,11 @@ export class Bucket {
       (each) => each.untilMs > nowMs && (each.process ?? process) === process,
     );
     switch (fault?.kind) {
-      case undefined:
-        return { delayMs, outcome: "answered" };
+      case undefined: {
+        const chance = this.strayChance * (/^(?:read|list) /.test(request) ? STRAY_READS_SHARE : 1);
+        const strays = chance > 0 && this.#random.chance(chance);
+        return strays ? this.#stray(request) : { delayMs, outcome: "answered" };
+      }
       case "rejecting":
         return { delayMs, outcome: "rejected" };
       case "silent":
@@ -165,7 +206,8 @@ export class Bucket {
         return { delayMs: fault.untilMs - nowMs, outcome: "answered" };
       case "flaky":
         if (this.#random.chance(0.7)) return { delayMs, outcome: "answered" };
-        if (this.#random.chance(0.4)) return this.late();
+        if (this.#random.chance(0.4))
+          return { delayMs, outcome: "dropped", copyAfterMs: this.#drawLateMs(2000) };
         return { delayMs, outcome: this.#random.pick(["rejected", "unanswered"] as const) };
     }
   }

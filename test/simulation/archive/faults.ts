@@ -34,6 +34,8 @@ export class Faults {
   async start(): Promise<void> {
     const round = this.#round;
     this.#isActive = this.#enabled.length > 0;
+    if (this.#enabled.includes("late"))
+      this.#bucket.strayChance = this.#random.pick([0, 0.03, 0.1, 0.4]);
     while (this.#isActive) {
       await this.#stage.sleep(-INTERVAL_MS * Math.log(1 - this.#random.next()));
       if (round !== this.#round) return;
@@ -46,6 +48,7 @@ export class Faults {
   stop(): void {
     this.#isActive = false;
     this.#round++;
+    this.#bucket.strayChance = 0;
   }
 
   /** Ends all faults, except for requests that are still on their way. */

@@ -3,7 +3,7 @@ import { LINK_FAULTS } from "../archive/bucket.ts";
 import { scaled } from "../archive/stage.ts";
 import { corruptDatabase, hasIntactDatabase } from "../lifecycle/corruption.ts";
 import { restoreLive } from "../lifecycle/live-restore.ts";
-import type { Pair } from "./pair.ts";
+import { MARK, type Pair } from "./pair.ts";
 
 const THINK_MS = 400;
 const ROUNDS = 2;
@@ -40,6 +40,7 @@ export async function runRounds(pair: Pair): Promise<void> {
       await restoring;
     },
   };
+  pair.store.strayChance = random.pick([0.05, 0.2, 0.5]);
   void load(pair, random);
   await pair.settle();
   for (let round = 0; round < ROUNDS; round++) {
@@ -48,14 +49,31 @@ export async function runRounds(pair: Pair): Promise<void> {
     await rounds[name]();
     await pair.settle();
   }
-  // Requests that arrive late may still create a claim.
-  await stage.sleep(Math.max(0, Math.min(15_000, pair.store.lastArrivalMs - stage.nowMs)));
+  // A late request may still create a claim or delete a mark, either of which suspends the failover.
+  pair.store.strayChance = 0;
+  await deliverLateRequests(pair, random, 1);
   await pair.settle();
   const victim = random.pick(machines);
   stage.announce("loss of a machine", victim.name);
-  const isLate = pair.store.lastArrivalMs > stage.nowMs;
+  const isReady = pair.isWitnessReady();
   pair.kill(victim);
-  if (!isLate && pair.holder === "0") await pair.requireService(pair.peerOf(victim));
+  if (isReady) await pair.requireService(pair.peerOf(victim));
+}
+
+/** Lets a share of the late requests arrive at once, in any order. */
+async function deliverLateRequests({ store }: Pair, random, share: number): Promise<void> {
+  const due = [...store.lateRequests].filter(() => random.chance(share));
+  while (due.length > 0) await due.splice(random.below(due.length), 1)[0].arrive();
+}
+
+/** Late copies of both marks could rebuild an emptied store, which would then be one that was restored at any time. */
+function emptyStore({ store }: Pair, random): void {
+  const marks = [...store.lateRequests].filter(
+    ({ request }) => request.startsWith("create") && MARK.test(request),
+  );
+  const kept = marks.length > 0 ? random.pick(marks).request : null;
+  for (const late of marks) if (late.request !== kept) store.lateRequests.delete(late);
+  store.empty();
 }
 
 async function load({ stage, site, history }: Pair, random): Promise<void> {
@@ -121,10 +139,17 @@ function faultsOf(pair: Pair, random) {
         ms,
         (random.chance(0.5) && instance?.process) || null,
       ),
-    "emptied store": () => store.empty(),
+    "late requests arrive": () => deliverLateRequests(pair, random, random.next()),
+    "late requests arrive during a failover": async (_, ms) => {
+      cut(10_000 + ms);
+      await pair.until(() => machines.some((each) => pair.holdsWitness(each)), 6000);
+      await stage.sleep(1000);
+      await deliverLateRequests(pair, random, random.next());
+    },
+    "emptied store": () => emptyStore(pair, random),
     // A store that forgets the current holder is indistinguishable from one in which that member never claimed.
     "restored store": () => {
-      if (restoreStore !== null && pair.holder === "0") restoreStore();
+      if (restoreStore !== null && !pair.isClaimed) restoreStore();
       if (restoreStore === null || random.chance(0.5)) restoreStore = store.copy();
     },
   };

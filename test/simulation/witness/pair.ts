@@ -5,6 +5,8 @@ import { type Stage, scaled } from "../archive/stage.ts";
 import { History } from "../lifecycle/history.ts";
 import { type Machine, Site } from "../managed/site.ts";
 
+/** Matches the name of a mark, also at the end of a request. */
+export const MARK = /witness\/\w+\/members\/\w+$/;
 const POLL_MS = 100;
 /** Time without faults in which the members must serve, and notice that their records are lost. */
 const SETTLE_MS = 150_000;
@@ -18,18 +20,23 @@ export class Pair {
   readonly machines: readonly Machine[];
   /** Machines that use another store, or the same one under another URL. */
   readonly locations = new Map<Machine, { store: Bucket; url: string }>();
-  /** Holder in the record that was created last. */
-  holder = "0";
+  /** Whether a claim has been stored since the latest release, so that one member may lack writes. */
+  isClaimed = false;
 
   constructor(stage: Stage, hasArchive: boolean) {
     const random = stage.world.random("pair");
     this.stage = stage;
     this.history = new History(stage, 2);
     this.store = new Bucket(stage, scaled(random, 1, 100));
+    const nonces = new Set();
     this.store.onCreate = (name, bytes) => {
       if (!name.includes("/records/")) return;
-      this.holder = JSON.parse(utf8Text(bytes)).holder;
-      stage.announce(this.holder === "0" ? "record: release" : "record: claim", utf8Text(bytes));
+      const { holder, nonce } = JSON.parse(utf8Text(bytes));
+      stage.announce(holder === "0" ? "record: release" : "record: claim", utf8Text(bytes));
+      // A late request can store an old release again, or one of a series that has ended.
+      if (holder !== "0") this.isClaimed = true;
+      else if (!nonces.has(nonce) && name.includes(`/${this.series()}/`)) this.isClaimed = false;
+      nonces.add(nonce);
     };
     const archive = hasArchive ? new Bucket(stage, scaled(random, 1, 100)) : null;
     if (archive !== null) archive.onCreate = (name, bytes) => this.history.noteObject(name, bytes);
@@ -87,7 +94,7 @@ export class Pair {
     const isSettled = () =>
       machines.every((each) => each.instance?.isServing && !each.instance.isStopping) &&
       site.leader() !== undefined &&
-      this.#isWitnessReady() &&
+      this.isWitnessReady() &&
       isReady();
     await this.require("the members do not share the witness", isSettled, SETTLE_MS);
     const leader = site.leader()?.machine ?? machines[0];
@@ -95,24 +102,30 @@ export class Pair {
     return [leader, this.peerOf(leader)];
   }
 
-  /** Views may be outdated, so both members must have read the same record, which still exists. */
-  #isWitnessReady(): boolean {
-    const names = [...this.store.files.store.objects.keys()];
-    const nonces = this.machines.map((machine) =>
-      this.viewOf(machine).state === "ready"
-        ? machine.instance.member.node.raft.claimState().record.nonce
-        : undefined,
-    );
-    const textOf = (name) => utf8Text(this.store.files.store.objects.get(name));
-    const own = names.find((name) => textOf(name).includes(`"nonce":"${nonces[0]}"`));
-    return (
-      this.holder === "0" &&
-      nonces[0] === nonces[1] &&
-      own !== undefined &&
-      names
-        .filter((name) => /^witness\/\w+\/members\//.test(name))
-        .filter((name) => own.includes(JSON.parse(textOf(name)).nonce)).length === 2
-    );
+  /** Returns the name of the series of the store's marks, or null unless it has both. */
+  series(): string | null {
+    const marks = this.#objects(MARK);
+    return marks.length === 2 ? marks.map(({ nonce }) => nonce).join("-") : null;
+  }
+
+  /** Returns the latest record of that series. */
+  latestRecord() {
+    return this.#objects(new RegExp(`/${this.series()}/records/`)).at(-1);
+  }
+
+  /** Views may be outdated, so both members must have read the store's latest record. */
+  isWitnessReady(): boolean {
+    const latest = this.latestRecord();
+    const hasRead = (machine) =>
+      this.viewOf(machine)?.state === "ready" &&
+      machine.instance.member.node.raft.claimState().record.nonce === latest.nonce;
+    return latest?.holder === "0" && this.machines.every(hasRead);
+  }
+
+  #objects(pattern: RegExp) {
+    const { objects } = this.store.files.store;
+    const names = [...objects.keys()].filter((name) => pattern.test(name));
+    return names.sort().map((name) => JSON.parse(utf8Text(objects.get(name))));
   }
 
   /** The member must have every acknowledged write, and accept another one. */
