@@ -19,8 +19,9 @@ import { ArchivingMember, TEST_TOOLS } from "./testing/archived-log.ts";
 import { ScriptedCluster } from "./testing/scripted-cluster.ts";
 import { coverageOf } from "./timeline/coverage.ts";
 import { findMoment } from "./timeline/find-moment.ts";
+import { latestReadableObject } from "./timeline/readable-end.ts";
 import { measureTimeline, surveyArchive } from "./timeline/survey.ts";
-import { appendObject, endOfTimeline, latestObjectOf } from "./timeline/timeline-end.ts";
+import { appendObject, endOfTimeline } from "./timeline/timeline-end.ts";
 
 const HOUR_MS = 3_600_000;
 const MONTH_HOURS = 720;
@@ -215,7 +216,9 @@ const OPERATIONS = {
     run: async ({ files, timeline }) =>
       expect(await coverageOf(files, timeline)).toMatchObject({ ranges: [{ to: null }] }),
   },
-  "the doctor": { run: ({ files, timeline }) => latestObjectOf(files, timeline) },
+  "the choice of a command's key": {
+    run: ({ files, timeline }) => latestReadableObject(files, timeline),
+  },
   "a restore test": {
     run: ({ fixture, timeline }) => fixture.log.restoreCopy(timeline, MONTH_HOURS + 1),
   },

@@ -1,4 +1,5 @@
 /** Reads what the choice of a timeline needs, for a restore or a member without data, and fails rather than guess. */
+import { promoteCommand } from "../format/archive-command.ts";
 import type { ArchiveFiles } from "../format/archive-files.ts";
 import { AmbiguousTimeline, ArchiveProblem } from "../format/archive-problem.ts";
 import { ofCluster } from "../format/names.ts";
@@ -39,7 +40,7 @@ export async function rejectChangedCopies(archive: ArchiveFiles, catalog: Catalo
     throw new ArchiveProblem(
       `${error.summary}. A rollback always replaces the current timeline, so ` +
         "first promote the timeline that production writes to, even if it is " +
-        'already current: "cairn archive promote URL --timeline NAME"',
+        `already current: ${promoteCommand(archive.target)}`,
     );
   }
 }
@@ -90,7 +91,7 @@ export async function timelineToContinue(
   known?: CatalogListing,
 ): Promise<string | null> {
   const listing = known ?? (await listCatalog(archive));
-  const timeline = continuedTimeline(listing, clusterId, archive.store.url);
+  const timeline = continuedTimeline(listing, clusterId, archive.target);
   const names = ofCluster(listing.names, clusterId);
   if (timeline !== listing.switches[0]?.timeline || names.length === 1) return timeline;
   // This member may be that of a restored cluster that has the same ID and was never promoted.

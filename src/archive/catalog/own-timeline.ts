@@ -1,5 +1,7 @@
 /** Decides which timeline is a member's own, and whether it may become the current one. This file does no I/O. */
+
 import { rebuildAdvice } from "../../base/recovery-advice.ts";
+import { type ArchiveTarget, promoteCommand } from "../format/archive-command.ts";
 import { ArchiveProblem } from "../format/archive-problem.ts";
 import type { Timeline } from "../format/manifests.ts";
 import { clusterOf, ofCluster } from "../format/names.ts";
@@ -34,8 +36,9 @@ export interface Excerpt extends Pick<Catalog, "names" | "timelines"> {
 export function continuedTimeline(
   { switches, names }: CatalogListing,
   clusterId: bigint,
-  url: string,
+  target: ArchiveTarget,
 ): string | null {
+  const url = target.address;
   if (names.length === 0) return null;
   const own = ofCluster(names, clusterId);
   const current = switches[0]?.timeline || undefined;
@@ -46,7 +49,7 @@ export function continuedTimeline(
   if (candidates.length > 1) {
     throw new ArchiveProblem(
       `${url} has several timelines of this cluster (${candidates.join(", ")}), and none is marked as current. ` +
-        `Compare them with "cairn archive list", and choose one with "cairn archive promote ${url} --timeline NAME"`,
+        `Compare them with "cairn archive list", and choose one with "${promoteCommand(target)}"`,
     );
   }
   // The cluster's id comes from the name and the URL of the member, so one of them has probably changed.

@@ -1,4 +1,5 @@
 /** Changes the current timeline at an operator's request. */
+
 import { RESTORE_MARGIN_REVISIONS } from "../../base/revision-rules.ts";
 import { ObjectStoreError, pause } from "../../io/index.ts";
 import { checkKeys } from "../catalog/check-keys.ts";
@@ -18,8 +19,9 @@ import { ArchiveProblem, noSuchTimeline, unlessDamaged } from "../format/archive
 import { findCorruption } from "../restore/verify.ts";
 import { beginEpoch, type Instance, LEASE_MARGIN } from "../timeline/begin-epoch.ts";
 import { hasDatabase } from "../timeline/find-moment.ts";
+import { findEndDespiteCorruption } from "../timeline/readable-end.ts";
 import { newestRevision, surveyArchive, surveyTimeline } from "../timeline/survey.ts";
-import { endOfTimeline, findEnd } from "../timeline/timeline-end.ts";
+import { endOfTimeline, findEnd, type Position } from "../timeline/timeline-end.ts";
 import { unseenRevisions } from "../timeline/unseen-revisions.ts";
 
 /** Makes a timeline the current one at an operator's request. Returns the previous one, if any. */
@@ -55,7 +57,7 @@ export async function promoteTimeline(
   if (successorOf(end) !== "") {
     // Clients have seen the revisions of the timelines that replaced this one.
     const revisionBump =
-      (await safeRevision(archive, previous ?? timeline)) - (moments?.newest.revision ?? 0);
+      (await replacingRevision(archive, previous ?? timeline)) - (moments?.newest.revision ?? 0);
     await beginEpoch(archive, instance, end, {
       keepsRevision: true,
       revisionBump,
@@ -104,8 +106,20 @@ async function markFoundingTimeline(
 
 /** Returns a revision above all that clients may have seen, although a member still writes `timeline`. */
 export async function safeRevision(archive: ArchiveFiles, timeline: string): Promise<number> {
-  const end = await findEnd(archive, timeline);
-  const unseen = end === null ? 0 : await unseenRevisions(archive, end);
+  return revisionAbove(archive, await findEnd(archive, timeline));
+}
+
+/** Like `safeRevision`, but treats corrupt objects at the end of the log like writes that were never archived. */
+export async function replacingRevision(archive: ArchiveFiles, timeline: string): Promise<number> {
+  return revisionAbove(archive, await findEndDespiteCorruption(archive, timeline));
+}
+
+async function revisionAbove(archive: ArchiveFiles, end: Position | null): Promise<number> {
+  const surveys = await surveyArchive(archive);
+  // A takeover after the latest mark has skipped revisions by the time since then, which no survey shows.
+  const mark = surveys.find(({ timeline }) => timeline === end?.timeline)?.moments?.newest;
+  const wallMs = end?.wallMs && Math.min(end.wallMs, mark?.wallMs ?? Infinity);
+  const unseen = end === null ? 0 : await unseenRevisions(archive, { ...end, wallMs });
   // The margin covers the revisions that the member gives out until it is fenced off.
-  return newestRevision(await surveyArchive(archive)) + unseen + RESTORE_MARGIN_REVISIONS;
+  return newestRevision(surveys) + unseen + RESTORE_MARGIN_REVISIONS;
 }

@@ -46,6 +46,14 @@ describe("a promotion", () => {
     expect([await currentOf(archive), await successor(archive)]).toEqual([timeline, timeline]);
   });
 
+  test("ends a previous timeline whose last object is corrupt", async () => {
+    const archive = await ScriptedArchive.create();
+    const { timeline } = await archive.fork();
+    archive.corrupt("/log/0000000000000002");
+    await promote(archive, timeline);
+    expect([await currentOf(archive), await successor(archive)]).toEqual([timeline, timeline]);
+  });
+
   test("of the current timeline does not end it", async () => {
     const archive = await ScriptedArchive.create();
     await promote(archive, archive.timeline);
@@ -149,6 +157,21 @@ describe("a rollback", () => {
     const request = (await prepare(archive)) ?? [];
     await expect(roll(archive, ...request)).rejects.toThrow(problem);
     expect(await successor(archive)).toBe("");
+  });
+
+  test("past a corrupt end continues above the revisions that a takeover has skipped", async () => {
+    const archive = await ScriptedArchive.create();
+    archive.clock.advance(86_400_000);
+    const { end } = await archive.takeOver({ keepsRevision: false });
+    await archive.cluster.put("c");
+    archive.corrupt("/log/0000000000000004");
+    await roll(archive);
+    const { mark } = await archive.restore({ kind: "newest" });
+    expect(mark.revision).toBeGreaterThan(end.takeover.revisionBump + 4);
+    expect(await endOfTimeline(archive.files, archive.timeline)).toMatchObject({
+      number: 5,
+      leaseMs: 3000,
+    });
   });
 
   test("past corruption succeeds if the state has no users", async () => {

@@ -39,7 +39,7 @@ export async function withMemberClock(
   const storeMs = await readStoreTime(archive);
   const offsetMs = storeMs - clock.wallMs();
   if (storeMs === 0 || Math.abs(offsetMs) <= AGREEMENT_MS) return archive;
-  const { wallMs = 0, number } = await endOfTimeline(archive, timeline);
+  const { wallMs = 0, number = 0 } = (await unlessDamaged(endOfTimeline(archive, timeline))) ?? {};
   const [last] = await archive.list(logName(timeline, number));
   if (last === undefined || Math.abs(last.modifiedMs - wallMs) > AGREEMENT_MS) return archive;
   return archive.withWallClock(() => clock.wallMs() + offsetMs);

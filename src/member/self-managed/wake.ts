@@ -10,6 +10,7 @@ import {
   describeInterruptedSwitch,
   endOfTimeline,
   epochToWake,
+  findEndDespiteCorruption,
   hasToken,
   isArchiveError,
   listCatalog,
@@ -105,7 +106,10 @@ export class ArchiveWaker implements Waker {
       );
     }
     const timeline = (await timelineToContinue(archive, clusterOf(latest), undefined, listing))!;
-    const end = await endOfTimeline(archive, timeline);
+    // The restore fails at a corrupt end, and only its error can name the state before it.
+    const end =
+      (await findEndDespiteCorruption(archive, timeline)) ??
+      (await endOfTimeline(archive, timeline));
     if (successorOf(end) === "") return end;
     throw new ArchiveProblem(`${await describeInterruptedSwitch(archive, timeline)}`);
   }

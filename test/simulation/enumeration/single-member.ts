@@ -100,7 +100,7 @@ function inspect(state: State, disk: Disk | null, fact: string) {
   const names = state.timelines.map(({ name }) => name);
   if (fact === "timelines") return names;
   const switches = state.switches.map((timeline) => ({ timeline }));
-  const timeline = continuedTimeline({ names, switches }, CLUSTER_ID, URL);
+  const timeline = continuedTimeline({ names, switches }, CLUSTER_ID, { address: URL });
   return timeline === null ? null : { timeline, isUnused: false };
 }
 

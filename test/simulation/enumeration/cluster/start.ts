@@ -227,7 +227,9 @@ function inspectForWake(state: State) {
   if (state.hasArchive && state.isUnreachable) return { kind: "unusable", error: "outage" };
   if (state.timelines.length === 0) return { kind: "empty" };
   if (chooseTimeline(state) === null) return { kind: "unusable", error: "ambiguous" };
-  const name = continuedTimeline(catalogOf(state), clusterOf(state.switches[0]!), ARCHIVE_URL);
+  const name = continuedTimeline(catalogOf(state), clusterOf(state.switches[0]!), {
+    address: ARCHIVE_URL,
+  });
   const timeline = find(state, name!)!;
   const epoch = epochToWake(endOf(timeline));
   const records = timeline.stops
