@@ -57,7 +57,7 @@ export const diffCommand: Command<ControlContext> = {
         }
         if (format === "json") stdout.write("]}\n");
         if (isSame && !(await hasKeys(before, range)))
-          stderr.write(`${noKeyText(flags, "either revision")}\n`);
+          stderr.write(`${noKeyText(flags.words[0]!, flags.flag("prefix"), "either revision")}\n`);
       } finally {
         await before.close();
         await after.close();

@@ -19,9 +19,9 @@ export async function hasKeys(state: PastState, range: KeyRange): Promise<boolea
 }
 
 /** Explains that the selection was empty at the revisions that `when` names. */
-export function noKeyText(flags: FlagSet, when: string): string {
-  const name = goQuoteText(flags.words[0]!);
-  return flags.flag("prefix")
+export function noKeyText(key: string, isPrefix: boolean, when: string): string {
+  const name = goQuoteText(key);
+  return isPrefix
     ? `no key with the prefix ${name} existed at ${when}`
     : `no key named ${name} existed at ${when} (--prefix selects all keys that begin with it)`;
 }
