@@ -1,3 +1,4 @@
+import { DISK_RESERVE_BYTES } from "../../base/disk-budget.ts";
 import type { Pacing } from "../../io/index.ts";
 import { ReceivedSnapshots } from "../../storage/index.ts";
 import type { LogReader } from "../replication/log-readers.ts";
@@ -47,7 +48,13 @@ export function buildSnapshots(
     clock,
     logger,
     instruments,
-    staging: { disk, walSegmentBytes: options.walSegmentBytes, volume: built.freeSpace.database },
+    staging: {
+      disk,
+      walSegmentBytes: options.walSegmentBytes,
+      // The leader fills its disk up to this reserve, and a follower with an equal disk must be able to catch up.
+      spareBytesMax: DISK_RESERVE_BYTES,
+      volume: built.freeSpace.database,
+    },
     chain: stateMachine.chain,
     memory,
     hashSeed: () => random.uint32(),

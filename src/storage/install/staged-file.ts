@@ -21,6 +21,8 @@ export interface StagingDisk {
   readonly disk: Disk;
   /** Segment size of the member's log, if it is not the default. */
   readonly walSegmentBytes?: number | undefined;
+  /** Limit of the space that must remain free, for a member that writes no log until it has the file. */
+  readonly spareBytesMax?: number;
   /** Lets the file use the member's reserve, so that a full follower can receive the emptied database. */
   readonly volume?: { readonly reservedBytes: number; readonly allocate: Allocate };
 }
@@ -30,10 +32,11 @@ export interface StagingDisk {
  * member stops if it cannot write. Code that produces a file of unknown size calls this repeatedly with 0.
  */
 export function checkSpace(staging: StagingDisk, path: string, sizeBytes: number): void {
-  const { disk, walSegmentBytes = Infinity, volume } = staging;
+  const { disk, walSegmentBytes = Infinity, spareBytesMax = Infinity, volume } = staging;
   const directory = parentDirectory(path);
   const capacityBytes = sizeBytes > 0 ? 0 : disk.space?.read(directory).capacityBytes || Infinity;
-  const reservedBytes = Math.min(walSegmentBytes, spareDiskBytes(sizeBytes, capacityBytes));
+  const spareBytes = spareDiskBytes(sizeBytes, capacityBytes);
+  const reservedBytes = Math.min(walSegmentBytes, spareBytesMax, spareBytes);
   const freeBytes = disk.freeBytes(directory) + (volume?.reservedBytes ?? 0);
   if (freeBytes >= sizeBytes + reservedBytes) return;
   const subject = sizeBytes > 0 ? `a database of ${byteSizeText(sizeBytes)}` : "the new database";
