@@ -53,13 +53,16 @@ test("a port that opens early accepts connections, and serves them after the sta
   expect(String(await once(socket, "data"))).toStartWith("HTTP/1.1 200");
 });
 
-test("a port that opens early serves the status, and nothing else on that connection", async () => {
-  const { clock, served, request } = setup();
-  clock.advance(1000);
-  const socket = await request(["/status", "/kv/a"]);
-  expect((await socket.toArray()).join("")).toMatch(/^HTTP.1.1 200.*connection: close/is);
-  expect(served).toEqual(["http://a/status"]);
-});
+test.each(["/status", "/metrics", "/metrics?a=b"])(
+  "a port that opens early serves %s, and nothing else on that connection",
+  async (path) => {
+    const { clock, served, request } = setup();
+    clock.advance(1000);
+    const socket = await request([path, "/kv/a"]);
+    expect((await socket.toArray()).join("")).toMatch(/^HTTP.1.1 200.*connection: close/is);
+    expect(served).toEqual([`http://a${path}`]);
+  },
+);
 
 test.each([
   ["/console", 200],
@@ -67,6 +70,7 @@ test.each([
   ["/cluster", 503],
   ["/kv/console", 503],
   ["/consoles", 503],
+  ["/metrics/../kv/a", 503],
 ])(
   "a port that opens early responds to the console's request for %s with %i",
   async (path, status) => {

@@ -1,11 +1,11 @@
 /** Decides which requests a port responds to before its member has started. All others wait for the start. */
 
-const SERVED = /^\/(?:status$|console(?:$|[/?]))/;
+const SERVED = /^\/(?:status$|metrics(?:$|\?)|console(?:$|[/?]))/;
 const REQUEST_LINE = /^GET (\S+) HTTP\/1\./;
 const FROM_CONSOLE = /^x-requested-with: *console$/im;
 const SEARCHED_BYTES = 16 * 1024;
 
-/** Returns whether a target is the status or a file of the console, neither of which needs current access rules. */
+/** Returns whether a target is the status, the metrics or a file of the console, none of which needs current access rules. */
 export function isServedEarly(target: string): boolean {
   return SERVED.test(target);
 }

@@ -23,7 +23,7 @@ export async function waitingOf(
   return waitingOfText(text);
 }
 
-/** A member that has started without a quorum accepts connections, but responds only to `GET /status`. */
+/** A member that has started without a quorum accepts connections, but serves only its status and metrics. */
 async function quorumWaitOf(session: Session, endpoint: string): Promise<Waiting | undefined> {
   if (!session.accepted.has(endpoint) || session.reached.has(endpoint)) return undefined;
   const page = await memberPage(session, endpoint, "/status", { timeoutMs: STATUS_TIMEOUT_MS });
