@@ -177,6 +177,15 @@ test("image and unit give a member the environment that it would give itself", (
   }
 });
 
+test("the unit never restarts a member that waits, and limits its callers' wait to more than a stop", () => {
+  const unit = readFileSync(join(systemd, "etcd.service"), "utf8");
+  const setting = (name) => new RegExp(`^${name}=(.*)`, "m").exec(unit)[1];
+  expect(setting("TimeoutStartSec")).toBe("infinity");
+  expect(Number(setting("JobRunningTimeoutSec"))).toBeGreaterThan(
+    Number(setting("TimeoutStopSec")),
+  );
+});
+
 long.needs("shellcheck").test("shellcheck finds nothing in the scripts", () => {
   const engines = [...new Bun.Glob("test/soak/engines/**/*.sh").scanSync(root)];
   const scripts = [

@@ -125,6 +125,29 @@ test("a member that joins takes the lines of `member replace`", () => {
   expect(machine.read("ssl", "peer.crt")).toBe("first peer-m4.crt");
 });
 
+test.each([
+  ["m1=10.0.0.1,m4=10.0.0.4", true],
+  ["m1=10.0.0.1,m2=10.0.0.2,m4=10.0.0.4", false],
+])("the members %s are told of the witness: %p", (members, isTold) => {
+  const { said } = emptyMachine().install([members, "--name", "m4"]);
+  expect(said.includes("ETCD_WITNESS is not set")).toBe(isTold);
+});
+
+test.each([
+  ["http://0.0.0.0:2381", "http://0.0.0.0:2381"],
+  ["http://10.0.0.1:2381", "http://127.0.0.1:2381"],
+])("a replacement with copied settings keeps the witness, and turns %s into %s", (copied, kept) => {
+  const machine = emptyMachine();
+  mkdirSync(join(machine.root, "etc", "etcd"), { recursive: true });
+  const lines = `ETCD_LISTEN_METRICS_URLS=${copied}\nETCD_WITNESS=s3://bucket/pair\n`;
+  writeFileSync(join(machine.root, "etc", "etcd", "etcd.conf"), lines);
+  expect(machine.install(["--join"], JOIN_LINES).said).not.toContain("ETCD_WITNESS");
+  expect(machine.settings()).toMatchObject({
+    ETCD_LISTEN_METRICS_URLS: kept,
+    ETCD_WITNESS: "s3://bucket/pair",
+  });
+});
+
 test("a member of another cluster keeps its data until somebody removes it, and its settings", () => {
   const machine = emptyMachine();
   machine.install(OWN);
