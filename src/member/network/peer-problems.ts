@@ -1,5 +1,7 @@
 /** Reports why members cannot be reached at the peer URLs with which they are registered. */
 import type { PeerProblem } from "../../api/answers/index.ts";
+import { printedCommand, UNKNOWN_ENDPOINTS } from "../../base/printed-command.ts";
+import { shellWord } from "../../base/shell-word.ts";
 import type { Logger } from "../../io/index.ts";
 import { type PeerStatistics, SocketPeerTransport } from "../../peer/index.ts";
 import { hexId, type Membership } from "../../state/cluster/index.ts";
@@ -53,10 +55,12 @@ export function warnIfMoved(
 ): void {
   const moved = ownMove(membership, id, config);
   if (moved === undefined) return;
+  const urls = shellWord(moved.advertisedUrls.join());
+  const update = `cairn ctl member update ${hexId(id)} --peer-urls=${urls}`;
   logger.warn("this member is registered with other peer URLs than it advertises", {
     "registered-peer-urls": moved.registeredUrls,
     "advertised-peer-urls": moved.advertisedUrls,
-    remedy: `if it has moved, run: cairn ctl member update ${hexId(id)} --peer-urls=${moved.advertisedUrls.join()}`,
+    remedy: `if it has moved, run: ${printedCommand(update, UNKNOWN_ENDPOINTS)}`,
   });
 }
 

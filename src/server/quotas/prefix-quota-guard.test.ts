@@ -363,7 +363,7 @@ test("a pending write that shrinks a key makes no room for others", () => {
   world.set("/e/", 100);
   world.put("/e/1", "");
   expect(world.outcome(world.put("/e/2"))).toEndWith(
-    "100 of 100 bytes are used; delete keys under the prefix, or raise the quota: cairn ctl quota set /e/ SIZE",
+    "100 of 100 bytes are used; delete keys under the prefix, or raise the quota: cairn ctl quota set /e/ SIZE --endpoints URLS",
   );
 });
 
@@ -390,7 +390,9 @@ test("an exhausted rate does not reject deletes beside puts under another quota"
   world.set("/e/", 0, 1);
   world.set("/f/", 100);
   world.put("/e/1");
-  expect(world.put("/e/1").error.message).toEndWith("cairn ctl quota set /e/ --rate=N/s");
+  expect(world.put("/e/1").error.message).toEndWith(
+    "cairn ctl quota set /e/ --rate=N/s --endpoints URLS",
+  );
   expect(world.outcome(world.txn([remove("/e/1"), put("/f/1", 1)]))).toBe("");
 });
 

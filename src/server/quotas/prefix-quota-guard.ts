@@ -17,6 +17,7 @@ import {
 } from "../../api/index.ts";
 import { budget, type Steps } from "../../base/budget.ts";
 import { latin1Text, utf8Text } from "../../base/bytes.ts";
+import { printedCommand, UNKNOWN_ENDPOINTS } from "../../base/printed-command.ts";
 import { shellWord } from "../../base/shell-word.ts";
 import type { Background, Clock } from "../../io/index.ts";
 import type { PrefixTotal, Store } from "../../mvcc/index.ts";
@@ -249,8 +250,12 @@ function spaceProblem(guarded: GuardedPrefix, bytes: number, revision: number): 
     GrpcCode.ResourceExhausted,
     `etcdserver: quota exceeded for prefix ${prefix}: the write needs ${bytes} more ` +
       `bytes, and ${usedBytes} of ${limitBytes} bytes are used; delete keys under the ` +
-      `prefix, or raise the quota: cairn ctl quota set ${shellWord(prefix)} SIZE`,
+      `prefix, or raise the quota: ${quotaCommand(prefix, "SIZE")}`,
   );
+}
+
+function quotaCommand(prefix: string, limit: string): string {
+  return printedCommand(`cairn ctl quota set ${shellWord(prefix)} ${limit}`, UNKNOWN_ENDPOINTS);
 }
 
 function rateProblem(guarded: GuardedPrefix, puts: number, nowMs: number): EtcdError | null {
@@ -262,7 +267,7 @@ function rateProblem(guarded: GuardedPrefix, puts: number, nowMs: number): EtcdE
     GrpcCode.ResourceExhausted,
     `etcdserver: rate limit exceeded for prefix ${prefix}: each member accepts ` +
       `${quota.puts_per_second} writes per second; retry later, or raise the ` +
-      `limit: cairn ctl quota set ${shellWord(prefix)} --rate=N/s`,
+      `limit: ${quotaCommand(prefix, "--rate=N/s")}`,
     waitMs,
   );
 }
