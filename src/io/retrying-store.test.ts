@@ -243,18 +243,20 @@ test("only hedges and probes ask for a new connection", async () => {
 });
 
 test.each([
-  ["a shared store uses new connections for a minute", "readVersion", true],
-  ["another store keeps using its connections", "read", false],
-])("after a hedge, %s", async (_name, method, isShared) => {
+  ["a shared store uses new connections for a minute", "readVersion", true, false],
+  ["so does a store that distrusts idle connections", "read", true, true],
+  ["another store keeps using its connections", "read", false, false],
+])("after a hedge, %s", async (_name, method, avoidsPool, distrusts) => {
   const attempts = [];
   const send = async (...args) => attempts.push(args.at(-1).needsNewConnection) > 1 || never();
   const { store, settle, clock } = setUp({ [method]: send, create: send });
+  if (distrusts) store.distrustIdleConnections();
   await settle(store[method]("a", ""));
   for (const waitMs of [59_000, 2000]) {
     await settle(pause(clock, waitMs));
     await settle(store.create("a", BYTES));
   }
-  expect(attempts).toEqual([false, true, isShared, false]);
+  expect(attempts).toEqual([false, true, avoidsPool, false]);
 });
 
 test("a hedge that loses leaves a shared store its connections", async () => {

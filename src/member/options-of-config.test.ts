@@ -1,5 +1,5 @@
-import { expect, test } from "bun:test";
-import { silentLogger } from "../io/index.ts";
+import { expect, spyOn, test } from "bun:test";
+import { RetryingStore, silentLogger } from "../io/index.ts";
 import { memberOptions } from "./options-of-config.ts";
 import { makeConfig, noGivenFlags } from "./settings/index.ts";
 
@@ -19,4 +19,11 @@ test("a witness of another scheme does not use the archive's endpoint", () => {
   const given = { ...config, ...places, witness: "gs://bucket/pair" };
   const log = { ...silentLogger, named: () => silentLogger };
   expect(memberOptions(given, log, undefined, {}).witness.location()).not.toContain("127.0.0.1");
+});
+
+test("a witness distrusts idle connections, because a failover waits for it", () => {
+  using distrust = spyOn(RetryingStore.prototype, "distrustIdleConnections");
+  const given = { ...makeConfig(noGivenFlags()).config, witness: "file:///witness" };
+  memberOptions(given, { ...silentLogger, named: () => silentLogger }, undefined, {});
+  expect(distrust).toHaveBeenCalledTimes(1);
 });

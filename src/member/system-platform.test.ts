@@ -2,10 +2,14 @@ import { afterAll, beforeAll, expect, spyOn, test } from "bun:test";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { setImmediate } from "node:timers/promises";
 import { BUCKET_RECOVERED, RETRYING_REQUEST } from "../base/embedding-messages.ts";
 import { silentLogger } from "../io/index.ts";
 import { recordRestoredRevision } from "../storage/start/restored-revision.ts";
 import * as archives from "./archive/open-archive.ts";
+import * as debugVars from "./monitoring/debug-vars.ts";
+import * as ownAnswers from "./overview/own-answer.ts";
+import { SelfTest } from "./overview/self-test.ts";
 import * as manualPeers from "./recovery/manual-peers.ts";
 import { makeConfig, noGivenFlags } from "./settings/index.ts";
 import { startMember } from "./system-platform.ts";
@@ -42,6 +46,19 @@ test("the certificate of --peer-auto-tls has an expiry, which doctor is told to 
   expect(metrics).toContain('cairn_tls_expiration_timestamp_seconds{side="peer"');
   const { reports } = await (await get("/debug/vars?reports=own")).json();
   expect(Object.values(reports)).toMatchObject([{ hasPeerAutoTls: true }]);
+});
+
+test("the report for doctor tests the witness while it waits for the check of the archive", async () => {
+  const [tested, checked] = [Promise.withResolvers(), Promise.withResolvers()];
+  using _test = spyOn(SelfTest.prototype, "run").mockImplementation(async () => tested.resolve());
+  using _check = spyOn(debugVars, "debugVariables").mockReturnValue(checked.promise);
+  using answer = spyOn(ownAnswers, "ownAnswer");
+  const response = get("/debug/vars?check-archive&reports=own");
+  await tested.promise;
+  await setImmediate();
+  expect(answer).not.toHaveBeenCalled();
+  checked.resolve({});
+  expect(Object.keys((await (await response).json()).reports)).toHaveLength(1);
 });
 
 test("a restored member asks an unknown peer for a quorum of its own cluster", () => {

@@ -68,6 +68,7 @@ function start(own, others = [], given = {}) {
     clock,
     logger,
     isConnectedPeer: (id) => peer(id) !== DOWN,
+    canFailOver: () => facts.canFailOver,
   };
   const guard = new DiskGuard(parts);
   guard.measure();
@@ -315,4 +316,14 @@ test("the holder of a witness does not need room on its peer's disk", () => {
   expect(guard.stateFor(0)).toBe(full);
   node.raft.countedVoters = [1n];
   expect(guard.stateFor(0)).toBe(hasRoom);
+});
+
+test.each([
+  ["its peer", disk(1), disk(0), true, hasRoom],
+  ["this member", disk(0), disk(1), true, hasRoom],
+  ["both", disk(0), disk(0), true, full],
+  ["its peer, while the witness is not ready", disk(1), disk(0), false, full],
+])("two voters with a witness, and a full disk on %s", (_, own, other, isReady, state) => {
+  const { guard } = start(own, [other], { canFailOver: isReady });
+  expect([guard.stateFor(1), guard.fits(1)]).toEqual([state, state === hasRoom]);
 });

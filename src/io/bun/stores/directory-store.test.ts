@@ -12,7 +12,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { long } from "../../../../test/support/marks.ts";
 import { platformFiles } from "../platform/own-platform.ts";
-import { DirectoryStore } from "./directory-store.ts";
+import { DirectoryStore, storeErrorOf } from "./directory-store.ts";
 
 const directory = mkdtempSync(join(tmpdir(), "cairn-directory-store-"));
 afterAll(() => rmSync(directory, { recursive: true }));
@@ -81,3 +81,14 @@ long.test(
     expect(later.map(({ name }) => name)).toEqual([inner.at(-1), "a/b0"]);
   },
 );
+
+test.each([
+  ["link", "ENOTSUP", true],
+  ["link", "EPERM", true],
+  ["link", "EACCES", false],
+  ["open", "EPERM", false],
+])("the error of %s with %s names hard links: %p", (syscall, code, namesLinks) => {
+  const { message } = storeErrorOf("create a", Object.assign(new Error(code), { syscall, code }));
+  const hint = namesLinks ? "; the file system must support hard links" : "";
+  expect(message).toBe(`create a: ${code}${hint}`);
+});
