@@ -4,6 +4,7 @@
  * list itself. That is why a cursor has neither the prefix nor a revision, which would expose deleted values.
  */
 import { concatBytes, type KeyRange } from "../../base/bytes.ts";
+import { CursorError } from "./errors.ts";
 
 const CHECKSUM_BYTES = 4;
 const AT_START = 0;
@@ -35,7 +36,7 @@ export function decodeCursor(list: ListIdentity, cursor: string): Uint8Array | n
       return lastKey;
     }
   }
-  throw new TypeError("the cursor is invalid, or belongs to a list with another prefix or order");
+  throw new CursorError();
 }
 
 /** No key is smaller than "\0". As the end of a range, such a key would mean "no end" or "a single key". */
