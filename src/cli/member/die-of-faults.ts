@@ -27,7 +27,7 @@ const AFTER_FORK =
   "`cairn util repair --from-peers --replace=member` for each stopped member (docs/guides/recovery.md)";
 
 const AFTER_LOSS =
-  "to rejoin as a new member, run `cairn ctl member replace` " +
+  "to rejoin as a new member, run `cairn ctl --endpoints URLS member replace` " +
   "with this member's ID, then start this member with " +
   "an empty data directory and --initial-cluster-state=existing " +
   "(docs/guides/recovery.md, Replace a lost member). If you have just restored this member, and want " +

@@ -98,7 +98,7 @@ export function warningPrinter(report?: ArchiveReporter): (line: string) => void
       console.warn(`cairn-kv: ${describeCorruption(fields.error)}`);
       return;
     }
-    if (caller === "archive" || msg === UNARCHIVED_STOP) {
+    if (caller === "archive" || "archive" in fields || msg === UNARCHIVED_STOP) {
       const parts = [describeEntry({ ...fields, msg }), fields["what-to-do"]];
       if (report?.(parts.filter(Boolean).join("; "))) return;
     }
