@@ -8,17 +8,20 @@ import { CAIRN_VERSION } from "./version.ts";
  *
  * Each program keeps a connection to the control socket, and both sides send lines. The program begins with its
  * `greetingOf`, and `cairn ctl` with `CONTROL_LINES.tool`. When the member is ready, it responds with its own and
- * its URL, and then sends its warnings. Every release must keep this exchange, so that it can tell why it cannot share
- * a directory with another, and so that `cairn ctl` works with all of them.
+ * its URL, and then sends its warnings. Every release must keep this exchange and `CONTROL_LINES`, because the programs
+ * of two releases share a member during a deploy, and `cairn ctl` works with all of them.
  */
 export const CONTROL_SUFFIX = ".control";
 
-/** The settings of a member or a program. Up to 0.16.0, a member turned programs with other ones away. */
-export function greetingOf(backup?: Backup): string {
-  if (!backup?.archive) return CAIRN_VERSION;
+/** Returns the settings of a member or a program. Later releases compare this text with theirs, so it must not change. */
+export function greetingOf(backup?: Backup, version: string = CAIRN_VERSION): string {
+  if (!backup?.archive) return version;
   const key = backup.keyFile && ` and the key file ${JSON.stringify(backup.keyFile)}`;
-  return `${CAIRN_VERSION} with the archive ${JSON.stringify(backup.archive)}${key}`;
+  return `${version} with the archive ${JSON.stringify(backup.archive)}${key}`;
 }
+
+/** Time that a program gets to start the next member, which then has that program's settings. */
+export const SUCCESSOR_MS = 3000;
 
 /** First words of the lines on the control socket. Durations are in milliseconds, or `Infinity`. */
 export const CONTROL_LINES = {
@@ -33,8 +36,10 @@ export const CONTROL_LINES = {
   unlock: "unlock",
   /** From a member that has outlived its starter. A program that can start the next one responds with `replace`. */
   orphaned: "orphaned",
-  /** From a program that will start the next member. The member passes it on to the other programs, and exits. */
+  /** From a program that will start the next member. */
   replace: "replace",
+  /** From a member that makes way, followed by the time for which the program must let another one start the next. */
+  exiting: "exiting",
   /** From a program. The member closes the connection, after it has stopped if that was the last program. */
   close: "close",
 } as const;

@@ -67,6 +67,43 @@ test("the newest program is asked first, and a command delays its member", async
   newer.emit("data", "replace\n");
   expect(makeWay).not.toHaveBeenCalled();
   tool.emit("close");
-  expect(older.write).toHaveBeenLastCalledWith("replace\n");
+  expect(older.write).toHaveBeenLastCalledWith("exiting 3000\n");
+  expect(newer.write).toHaveBeenLastCalledWith("exiting 0\n");
   expect(makeWay).toHaveBeenCalledTimes(1);
+});
+
+test("each program is asked in turn, until one of them offers a member", async () => {
+  const { attach, programs } = readyMember();
+  const [older, newer, tool] = [await attach(), await attach(), await attach("tool")];
+  const asked = (socket) => socket.write.mock.calls.filter(([line]) => line === "orphaned\n");
+  for (let count = 0; count < 3; count++) programs.askForSuccessor();
+  older.emit("data", "replace\n");
+  programs.askForSuccessor();
+  expect([older, newer, tool].map((each) => asked(each).length)).toEqual([1, 2, 0]);
+});
+
+test.each([
+  [0, 1],
+  [1, 1],
+  [2, 0],
+])(
+  "a command delays the next member for ten minutes, if %d of 2 successors leave",
+  async (left, count) => {
+    const { makeWay, attach } = readyMember();
+    const successors = [await attach(), await attach()];
+    await attach("tool");
+    for (const socket of successors) socket.emit("data", "replace\n");
+    for (const socket of successors.slice(0, left)) socket.emit("close");
+    jest.advanceTimersByTime(599_999);
+    expect(makeWay).not.toHaveBeenCalled();
+    jest.advanceTimersByTime(1);
+    expect(makeWay).toHaveBeenCalledTimes(count);
+  },
+);
+
+test("no program waits for another one if the member makes way without a successor", async () => {
+  const { attach, programs } = readyMember();
+  const socket = await attach();
+  programs.makeWay();
+  expect(socket.write).toHaveBeenLastCalledWith("exiting 0\n");
 });

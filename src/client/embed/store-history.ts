@@ -24,8 +24,8 @@ export class StoreHistory {
   readonly #name: string;
   /** Number of this program's open clients for each value of the option. */
   readonly #clientCounts = new Map<string, number>();
-  /** The values that another program has kept from applying, each with the client that has asked last. */
-  readonly #refused = new Map<string, Kv>();
+  /** The open clients whose value another program has kept from applying. */
+  readonly #refused = new Map<Kv, string>();
   #lastChange: Promise<unknown> = Promise.resolve();
 
   constructor(name: string) {
@@ -48,17 +48,20 @@ export class StoreHistory {
   follow(others: OtherPrograms | undefined): void {
     if (others === undefined) return;
     others.onChange = () => {
-      for (const [history, kv] of this.#refused) {
+      for (const [kv, history] of this.#refused) {
         if (msOf(history) !== this.wantedMs || others.wantedMs > this.wantedMs) continue;
-        // The client may have been closed, or the member may have exited.
-        this.apply(kv, history, others).catch(() => this.#refused.set(history, kv));
+        // If the member exits meanwhile, the next one's connection tries again.
+        this.apply(kv, history, others).catch(() => {});
       }
     };
     others.onChange();
   }
 
+  forget(kv: Kv): void {
+    this.#refused.delete(kv);
+  }
+
   async apply(kv: Kv, history: string, others: OtherPrograms | undefined): Promise<void> {
-    this.#refused.delete(history);
     // A program may call `open` in every request, so only a change takes the lock.
     if (!this.#shouldChange(kv, await retentionOf(kv, history), history, others)) return;
     const change = (): Promise<void> => this.#change(kv, history, others);
@@ -77,6 +80,7 @@ export class StoreHistory {
     const value = msOf(history) < HOURS_MAX * HOUR_MS ? history : `${HOURS_MAX}h`;
     await kv.etcd.settingSet({ name: RETENTION, value }, CALL);
     if (!before.isPeriodic) await kv.etcd.settingSet({ name: MODE, value: "periodic" }, CALL);
+    this.forget(kv);
     if (before.isShortened) {
       warnOnce(`the history of ${this.#name} was shortened from ${before.text} to ${history}`);
     }
@@ -88,9 +92,12 @@ export class StoreHistory {
     history: string,
     others: OtherPrograms | undefined,
   ): boolean {
-    if (current.isPeriodic && current.ms === msOf(history)) return false;
+    if (current.isPeriodic && current.ms === msOf(history)) {
+      this.forget(kv);
+      return false;
+    }
     if (!current.isShortened || (others?.wantedMs ?? 0) <= msOf(history)) return true;
-    this.#refused.set(history, kv);
+    this.#refused.set(kv, history);
     this.warnOfIgnored(
       history,
       'another program has the store open with a longer "history", or without that option. ' +
