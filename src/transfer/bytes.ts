@@ -1,8 +1,8 @@
-/** Byte strings without `Buffer`, which `base/bytes.ts` needs and browsers do not have. */
+/** Byte strings without `Buffer`, which most of `base/bytes.ts` needs and browsers do not have. */
 import type { JsonBytes } from "../api/answers/index.ts";
+import { exactText } from "../base/bytes.ts";
 
 const encoder = new TextEncoder();
-const strictDecoder = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
 
 export function compare(a: Uint8Array, b: Uint8Array): number {
   const length = Math.min(a.length, b.length);
@@ -23,11 +23,7 @@ export function join(first: Uint8Array, second: Uint8Array): Uint8Array {
 }
 
 export function toJson(bytes: Uint8Array): JsonBytes {
-  try {
-    return strictDecoder.decode(bytes);
-  } catch {
-    return { base64: bytes.toBase64() };
-  }
+  return exactText(bytes) ?? { base64: bytes.toBase64() };
 }
 
 /** Throws if the base64 is invalid. */
