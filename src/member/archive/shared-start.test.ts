@@ -107,6 +107,17 @@ test.each([
   }
 });
 
+test.each([
+  [1, "a rule", /^StartProblem: a rule/],
+  [1, null, /^open/],
+  [2, "a rule", /^open/],
+])("a store with %d commits in a bucket that announces %j", async (sequence, warning, outcome) => {
+  const shared = Object.assign(await sharedStore(), { expirationWarning: () => warning });
+  const first = { ...COMMIT, sequence, nonce: "a", previous: "" };
+  if (sequence === 1) await shared.writeHead({ tail: [first] });
+  expect(await outcomeOf(shared.start(false))).toMatch(outcome);
+});
+
 test("a verification begins again after a later base, but not forever", async () => {
   const { store, head, writeHead, verify } = await sharedStore();
   const read = store.read.bind(store);
