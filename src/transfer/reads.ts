@@ -46,6 +46,16 @@ export function peek(store: Store, selection: Selection): Promise<Page> {
   return withRetries(store, () => store.readPage(request));
 }
 
+/** Reads one key at a revision, or at the latest one for 0. */
+export async function readKeyAt(
+  store: Store,
+  key: Uint8Array,
+  revision: number,
+): Promise<StoredRecord | undefined> {
+  const request = { key, isPrefix: false, after: undefined, revision, limit: 1 };
+  return (await withRetries(store, () => store.readPage(request))).records[0];
+}
+
 export interface ScanOptions {
   /** Revision to read. With 0, all pages have the revision of the first; with "latest", each has its own. */
   readonly revision: number | "latest";

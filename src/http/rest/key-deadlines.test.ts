@@ -7,7 +7,7 @@ import { utf8, utf8Text } from "../../base/bytes.ts";
 import { runs, testSeed } from "../../io/testing/test-seed.ts";
 import { MemberWorld } from "../../server/testing/member-world.ts";
 import { newTestCall } from "../../server/testing/test-call.ts";
-import { exportKeys, httpStore, scan, undelete } from "../../transfer/index.ts";
+import { exportKeys, httpStore, readKeyAt, scan, undelete } from "../../transfer/index.ts";
 import { setup } from "./testing/rest-setup.ts";
 
 const { test } = long;
@@ -124,7 +124,8 @@ class Run {
         }
       }
     }
-    const { written, expired } = await this.world.complete(undelete(store, writes(), {}));
+    const readPast = (key) => readKeyAt(store, key, revision);
+    const { written, expired } = await this.world.complete(undelete(store, writes(), { readPast }));
     const valid = [...keys].filter(([, { deadlineMs }]) => !(deadlineMs <= this.nowMs));
     expect([written, expired]).toEqual([valid.length, keys.size - valid.length]);
     for (const [key, version] of valid) this.keys.set(key, { ...version });
