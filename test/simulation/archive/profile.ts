@@ -70,8 +70,9 @@ export function profileOf(random: SeededRandom, focus?: Mode): Profile {
     thinkMs: random.pick([400, 800, 2000]),
   };
   // Only a member at a fixed address can have peers. A directory of `open` never takes its archive over, as these
-  // deployments do, so `open` is drawn only for a bucket.
-  const opened = profile.isInMemory ? ["opened", "opened"] : ["started", "private"];
+  // deployments do, so `open` is drawn only for a bucket, whose writes are always synced.
+  const opened =
+    profile.isInMemory && mode === "synced" ? ["opened", "opened"] : ["started", "private"];
   const kinds = mode === "cluster" ? ["started"] : ["started", "private", ...opened];
   const embedding = random.chance(profile.isInMemory ? 0.6 : 0.25) ? random.pick(kinds) : undefined;
   return { ...profile, production: { ...profile.production, embedding } };
