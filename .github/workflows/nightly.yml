@@ -26,6 +26,7 @@ jobs:
           - npm run sim -- --seeds 5000 --seed "$CAIRN_SEED"
           - npx bun test/simulation/archive/main.ts --seeds 10000 --seed "$CAIRN_SEED"
           - npx bun test/simulation/sharing/main.ts --seeds 2000 --seed "$CAIRN_SEED"
+          - npx bun test/simulation/witness/main.ts --seeds 2000 --seed "$CAIRN_SEED"
           - npm run sim:managed -- --seeds 5000 --seed "$CAIRN_SEED"
           - npm run sim:lifecycle -- --seeds 10000 --seed "$CAIRN_SEED"
           - npm run sim:disk -- --seeds 10000 --seed "$CAIRN_SEED"
@@ -38,6 +39,7 @@ jobs:
           - npx bun test/simulation/mutants.ts --guards
           - npx bun test/simulation/mutants.ts --archive
           - npx bun test/simulation/mutants.ts --sharing
+          - npx bun test/simulation/mutants.ts --witness
           - npx bun test/simulation/mutants.ts --managed
           - npx bun test/simulation/mutants.ts --lifecycle
           - npx bun test/simulation/mutants.ts --disk
@@ -46,6 +48,7 @@ jobs:
           - npm run fuzz -- --seconds 1800
           - npm run kill-loop -- --rounds 200 --seed "$CAIRN_SEED"
           - npx bun test/soak/cluster-faults.ts --minutes 30 --seed "$CAIRN_SEED"
+          - npx bun test/soak/cluster-faults.ts --witness --late-requests --minutes 30 --round-seconds 180 --seed "$CAIRN_SEED"
           - npx bun test/soak/archive/shared-bucket.ts 60
     runs-on: ubuntu-24.04
     timeout-minutes: 240
