@@ -141,7 +141,7 @@ test("bootstrap refuses a used database without a log", () => {
   const { disk, clock } = ranBefore();
   for (const name of disk.list("/data/member/wal")) disk.remove(`/data/member/wal/${name}`);
   expect(refusal(() => start(disk, clock))).toMatch(
-    /^the database .* has applied index \d+, but there is no write-ahead log in .*--wal-dir.*restore/,
+    /^the database .* has applied index \d+, but there is no write-ahead log in .*--wal-dir.*restore --skip-hash-check --allow-missing-writes/,
   );
 });
 

@@ -67,9 +67,10 @@ async function repair(context: UtilityContext, flags: FlagSet, paths: MemberPath
   const control = { ...context, clock, onInterrupt };
   await withSession(control, flags, async (session) => {
     const peers = new ClientPeers(session);
+    const target = { flags: { endpoints: session.endpoints.join(",") } };
     const say = (line: string) => io.stdout.write(`${line}\n`);
     await repairMember(
-      { disk, clock, paths, peers, say },
+      { disk, clock, paths, peers, target, say },
       flags.text("replace"),
       flags.text("name"),
     );

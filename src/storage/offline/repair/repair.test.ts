@@ -435,6 +435,7 @@ test("replaceMember accepts the holder of a witness as a quorum, and adds a lear
   peers.statusList[0].isHolder = true;
   await replaceMember(fixture.parts, look(fixture), "");
   expect(peers.memberList.at(-1)).toMatchObject({ id: 0xb1n, isLearner: true });
+  expect(fixture.lines.at(-1)).toEndWith("member promote b1 --endpoints http://m2:2379");
 });
 
 test("replaceMember refuses without a majority, without a name, and where the member runs", async () => {

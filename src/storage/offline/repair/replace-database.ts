@@ -8,6 +8,7 @@
 
 import { runSteps } from "../../../base/budget.ts";
 import type { MemberPaths } from "../../../base/member-paths.ts";
+import type { CommandTarget } from "../../../base/printed-command.ts";
 import type { Clock, Disk } from "../../../io/index.ts";
 import { hexId } from "../../../state/cluster/index.ts";
 import { type Mismatch, unusable } from "../../install/compare-history.ts";
@@ -30,6 +31,8 @@ export interface RepairParts {
   readonly clock: Clock;
   readonly paths: MemberPaths;
   readonly peers: RepairPeers;
+  /** Selects the cluster of `peers` in a printed command. */
+  readonly target: CommandTarget;
   readonly say: (line: string) => void;
   /** Segment size of the log; only tests change it. */
   readonly walSegmentBytes?: number;

@@ -11,6 +11,7 @@
  */
 
 import { majorityOf } from "../../../base/majority.ts";
+import { printedCommand } from "../../../base/printed-command.ts";
 import { Database } from "../../../database/index.ts";
 import { moveTree } from "../../../io/index.ts";
 import type { PeerAddress } from "../../../peer/index.ts";
@@ -89,9 +90,8 @@ async function goOn(parts: RepairParts, plan: RepairPlan): Promise<void> {
       "with its usual command, and the leader will send it the data",
   );
   if (added.isLearner) {
-    say(
-      `it is a learner; to make it a voter, run: cairn ctl member promote ${hexId(added.newMember)}`,
-    );
+    const promote = `cairn ctl member promote ${hexId(added.newMember)}`;
+    say(`it is a learner; to make it a voter, run: ${printedCommand(promote, parts.target)}`);
   }
 }
 

@@ -1,6 +1,8 @@
 /** Formats the result of an inspection. */
 
+import { resolve } from "node:path";
 import type { MemberPaths } from "../../../base/member-paths.ts";
+import { printedCommand } from "../../../base/printed-command.ts";
 import { rebuildAdvice } from "../../../base/recovery-advice.ts";
 import { shellWord } from "../../../base/shell-word.ts";
 import { hexId } from "../../../state/cluster/index.ts";
@@ -33,11 +35,17 @@ export function reportLines(paths: MemberPaths, inspection: Inspection): string[
       "rescue     the database file itself is intact. Files that were copied from a running member often do not",
       "           match. If no member or backup has newer data, create a new cluster from the database, which",
       `           loses all writes after revision ${database.revision}:`,
-      `           cairn util snapshot restore ${shellWord(paths.databasePath)} --skip-hash-check ` +
-        "--allow-missing-writes --data-dir=NEW_DIR",
+      `           ${rescueCommand(paths)}`,
     );
   }
   return lines;
+}
+
+function rescueCommand({ databasePath }: MemberPaths): string {
+  const restore = `cairn util snapshot restore ${shellWord(resolve(databasePath))}`;
+  return printedCommand(`${restore} --skip-hash-check --allow-missing-writes`, {
+    flags: { "data-dir": "NEW_DIR" },
+  });
 }
 
 function adviceOf({ damaged, memberCount, recoversAtStart }: Inspection): string {

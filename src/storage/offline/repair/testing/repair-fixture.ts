@@ -146,6 +146,7 @@ export class RepairFixture {
     clock: new SimClock(),
     paths: PATHS,
     peers: this.peers,
+    target: { flags: { endpoints: "http://m2:2379" } },
     say: (line) => this.lines.push(line),
     walSegmentBytes: SEGMENT_BYTES,
   };
