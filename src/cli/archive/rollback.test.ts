@@ -1,7 +1,9 @@
 // A rollback of an archive whose latest objects are corrupt, with the command that a member without data advises.
+
 import { afterAll, describe, expect, test } from "bun:test";
 import * as fs from "node:fs";
 import { tmpdir } from "node:os";
+import { long } from "../../../test/support/marks.ts";
 import { mergedName } from "../../archive/format/names.ts";
 import { endOfTimeline, markCurrent, readCurrent, restoreDatabase } from "../../archive/index.ts";
 import { restoreOptions } from "../../archive/testing/scripted-archive.ts";
@@ -82,7 +84,7 @@ describe.each([
   ["a plain archive", ""],
   ["an encrypted archive", keyFileOf(1)],
 ])("in %s", (_, keyFile) => {
-  test.each([
+  const damages = [
     ["a corrupt last log object", 4, (archive) => archive.spoil(/log\/0*4$/, flip)],
     ["a truncated last log object", 4, (archive) => archive.spoil(/log\/0*4$/, truncate)],
     ["two empty last log objects", 3, (archive) => archive.spoil(/log\/0*[34]$/, empty)],
@@ -114,7 +116,13 @@ describe.each([
         archive.remove(/log\/0*4$/);
       },
     ],
-  ])("the advised rollback repairs %s, and names the loss", async (_, revision, damage) => {
+  ];
+  const title = "the advised rollback repairs %s, and names the loss";
+  // Only a plain file can be read in parts, and only an encrypted archive needs an intact object for its key.
+  const quick = keyFile === "" ? /merged file|lost log object/ : /two empty|without an intact/;
+  for (const row of damages) (quick.test(row[0]) ? test : long.test).each([row])(title, repair);
+
+  async function repair(_, revision, damage) {
     const archive = await newArchive(keyFile);
     await damage(archive);
     const before = archive.paths();
@@ -136,9 +144,9 @@ describe.each([
       .filter((path) => !before.includes(path))
       .map((path) => fs.readFileSync(path)[8]);
     expect([...new Set(versions)]).toEqual([keyFile === "" ? 1 : 2]);
-  });
+  }
 
-  test.each([
+  (keyFile === "" ? test : long.test).each([
     ["a base", (archive) => archive.cluster.writeBase()],
     ["a merged file", (archive) => archive.merge()],
   ])("nothing is lost if %s has the writes of a corrupt last object", async (_, copy) => {
