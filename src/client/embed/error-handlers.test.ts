@@ -14,6 +14,7 @@ test("the handlers get the warnings about the archive, and the console gets the 
   log({ caller: "archive", msg: "failed", error: "denied", "what-to-do": "allow it" });
   removals.shift()();
   log({ msg: UNARCHIVED_STOP });
+  log({ msg: "took over", archive: "s3://bucket" });
   log({ msg: "the disk is slow" });
   for (const remove of removals) remove();
   log({ caller: "archive", msg: "failed again" });
@@ -21,6 +22,7 @@ test("the handlers get the warnings about the archive, and the console gets the 
   expect(handler.mock.calls.map(([{ code, message }]) => `${code} ${message}`)).toEqual([
     "ARCHIVE failed: denied; allow it",
     `ARCHIVE ${UNARCHIVED_STOP}`,
+    "ARCHIVE took over",
   ]);
   expect(warn.mock.calls.join()).toMatch(/^cairn-kv: the disk is slow,cairn-kv: failed again/);
 });

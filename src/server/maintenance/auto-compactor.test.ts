@@ -144,7 +144,7 @@ function shortLived(retention: Retention) {
     },
   };
   /** Runs for `lifeMs`, in which it leads after 150 ms and writes once, and then stays off. */
-  const run = (lifeMs: number, offMs: number) => {
+  const run = (lifeMs: number, offMs: number, olderThan = 0) => {
     let isLeader = false;
     const node = { isLeader: () => isLeader };
     const clusterClock = { reachedMs: () => clock.wallMs() };
@@ -163,6 +163,7 @@ function shortLived(retention: Retention) {
     isLeader = true;
     times.note(Math.floor(clock.wallMs() / 1000), state.revision++, state.compacted);
     clock.advance(lifeMs - 150);
+    if (olderThan > 0) compactor.compactOlder(olderThan);
     compactor.stop();
     clock.advance(offMs);
   };
@@ -201,4 +202,11 @@ test("AutoCompactor revision: a member that runs for a second each minute compac
   const { run, compactions } = shortLived({ mode: "revision", revisions: 10 });
   for (let minute = 0; minute < 30; minute++) run(1000, MINUTE_MS - 1000);
   expect(compactions).toEqual([8, 15]);
+});
+
+test("AutoCompactor compacts the older history on request, but never the last hour", () => {
+  const { run, compactions } = shortLived({ mode: "off" });
+  for (let count = 0; count < 10; count++) run(25 * MINUTE_MS, 0);
+  for (const revision of [4, 3, 100]) run(1000, 0, revision);
+  expect(compactions).toEqual([4, 9]);
 });
