@@ -22,3 +22,44 @@ test("the history of a key is not read for a caller that has left the queue", ()
   clock.advance(1);
   expect(call.error).toBe(errContextCanceled);
 });
+
+test.each([
+  // The member opened at second 200, and revision 50 is the compacted one.
+  ["was raised, and nothing was written since", { revision: 50 }, 199, 200],
+  ["was raised, and nothing was written since", { revision: 50 }, 200, undefined],
+  ["was raised, and written to before this start", { revision: 51, nextSecond: 150 }, 149, 150],
+  [
+    "was raised, and written to before this start",
+    { revision: 51, nextSecond: 150 },
+    150,
+    undefined,
+  ],
+  [
+    "was raised, and written to after this start",
+    { revision: 51, nextSecond: 300 },
+    250,
+    undefined,
+  ],
+  ["is that of a write", { revision: 51, nextSecond: 300, isWrite: true }, 120, undefined],
+  ["is not the one that was found", { revision: 52, nextSecond: 300, found: 51 }, 120, undefined],
+])(
+  "if the compacted revision %s (%j), second %d is known from %p",
+  (_name, { revision, nextSecond, isWrite, found = 50 }, second, knownFrom) => {
+    const service = new MemberHistory({
+      store: {
+        revision: () => revision,
+        compactRevision: () => 50,
+        readChanges: (from, _, visit) => visit({ revision: isWrite ? from : from + 1 }),
+      },
+      times: { revisionAt: () => found, secondOf: (each) => (each > found ? nextSecond : 100) },
+      access: { isOn: () => false },
+      clusterClock: { nowMs: () => 200_000 },
+      headers: { header: () => ({}) },
+      instruments: {},
+    });
+    const call = newTestCall();
+    service.revisionAt({ second, serializable: true }, call);
+    expect(call.response.known_from).toBe(knownFrom);
+    expect(call.response.revision).toBe(knownFrom === undefined ? found : undefined);
+  },
+);

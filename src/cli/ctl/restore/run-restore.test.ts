@@ -3,10 +3,13 @@ import { afterAll, beforeAll, expect, setSystemTime, test } from "bun:test";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { revisionByClock } from "../../../base/revision-rules.ts";
+import { BunDisk } from "../../../io/bun/index.ts";
+import { runUtility } from "../../util/run-utility.ts";
 import { startControlMember } from "../testing/control-member.ts";
 
 const work = mkdtempSync(`${tmpdir()}/cairn-rebuild-`);
 const FROM = `--from=file://${work}/archive --at=3`;
+const SILENT = { write() {} };
 const SNAPSHOT = `--snapshot=${work}/snapshot.db`;
 afterAll(() => rmSync(work, { recursive: true }));
 
@@ -71,6 +74,22 @@ test("a cluster that awaits a restore rejects a source that was never written to
   expect([code, stderr]).toEqual([1, expect.stringContaining("no key was ever written")]);
   expect((await member.run("cairn put a b")).stderr).toContain("--await-restore");
   await succeed(member, `restore ${empty} --create --yes`, "put a b");
+});
+
+test("a waiting cluster rejects its own raised revision, but takes another store without keys", async () => {
+  const util = (words) =>
+    runUtility(words.split(" "), {}, { stdout: SILENT, stderr: SILENT }, new BunDisk());
+  await using other = await startControlMember();
+  await succeed(other, `snapshot save ${work}/blank.db`, "put a 1", "del a");
+  await succeed(other, `snapshot save ${work}/drained.db`);
+  // A takeover after a crash raises the revision of an empty cluster in the same way.
+  const directory = `--data-dir=${work}/raised`;
+  expect(await util(`snapshot restore ${work}/blank.db ${directory}`)).toBe(0);
+  await using member = await startControlMember(directory, "--await-restore");
+  await succeed(member, `snapshot save ${work}/own.db`);
+  const { stderr } = await member.run(`cairn restore --snapshot=${work}/own.db --yes`);
+  expect(stderr).toContain("no key was ever written");
+  await succeed(member, `restore --snapshot=${work}/drained.db --yes`, "put a b");
 });
 
 test("a server that restarts without --await-restore begins empty", async () => {
