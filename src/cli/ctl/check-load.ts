@@ -2,8 +2,11 @@
  * Load for both checks: writes below a prefix without other keys, and deletes everything
  * afterwards.
  */
+
 import { encodePutRequest } from "../../api/index.ts";
 import { concatBytes, utf8 } from "../../base/bytes.ts";
+import { printedCommand } from "../../base/printed-command.ts";
+import { shellWord } from "../../base/shell-word.ts";
 import { badArguments, ExitCode, ExitError, type FlagSet, isCalledEtcdctl } from "../args/index.ts";
 import { connectTo } from "../bench/load/connection-set.ts";
 import { type LoadPlan, type LoadResult, LoadRun } from "../bench/load/load-run.ts";
@@ -55,7 +58,8 @@ export async function runPuts(
   const range = prefixRange(prefix);
   const { kvs } = await client.kv.range({ ...range, limit: 1, keys_only: true }, bounded);
   if (kvs.length > 0) {
-    const text = `prefix "${prefix}" has keys. Delete with 'etcdctl del --prefix ${prefix}' first`;
+    const command = printedCommand(`cairn ctl del --prefix ${shellWord(prefix)}`, session.target);
+    const text = `prefix "${prefix}" has keys. Choose another --prefix, or delete them first with: ${command}`;
     throw new ExitError(ExitCode.invalidInput, text);
   }
   const { tls, dial, dialTimeoutMs = 0 } = client.options;

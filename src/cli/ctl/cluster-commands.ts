@@ -1,10 +1,12 @@
 /** `cluster`: shows and changes the size of a self-managed cluster. */
+
 import type { MemberStatus } from "../../api/answers/index.ts";
 import { EtcdError, type Member } from "../../api/index.ts";
 import { pause } from "../../io/index.ts";
 import { manualRemovalOf } from "../../self-managed/index.ts";
 import { CLUSTER_SIZE, hexId } from "../../state/cluster/index.ts";
 import { boolFlag, type Command, durationFlag, ExitCode, ExitError } from "../args/index.ts";
+import { adviceFor } from "./command-target.ts";
 import type { ControlContext } from "./context.ts";
 import { quorumFinding } from "./doctor/lost-quorum.ts";
 import { memberPage } from "./member-page.ts";
@@ -85,7 +87,10 @@ async function logIn(session: Session): Promise<void> {
 async function explainFailure(session: Session, error: unknown): Promise<never> {
   const finding = error instanceof EtcdError ? await quorumFinding(session) : null;
   if (finding === null) throw error;
-  throw new ExitError(ExitCode.error, `${finding.what} For advice, run: cairn ctl doctor`);
+  throw new ExitError(
+    ExitCode.error,
+    adviceFor(session.target, `${finding.what} For advice, run: cairn ctl doctor`),
+  );
 }
 
 async function membersOf({ client, bounded }: Session): Promise<readonly Member[]> {
@@ -158,5 +163,5 @@ async function switchActivityOf(session: Session, members: readonly Member[]): P
   const lost = members.find(({ ID }) => emptyIds.includes(hexId(ID)));
   return lost === undefined
     ? ""
-    : `waiting for ${manualRemovalOf({ id: lost.ID, name: lost.name })}`;
+    : adviceFor(session.target, `waiting for ${manualRemovalOf({ id: lost.ID, name: lost.name })}`);
 }

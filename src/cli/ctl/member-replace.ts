@@ -6,6 +6,7 @@
  * again. The old member is only removed for a successor that the command has seen as a learner, or
  * that has taken its name. `member add --promote` takes the same steps without an old member.
  */
+
 import {
   type EtcdError,
   errLearnerNotReady,
@@ -18,6 +19,7 @@ import {
   type MemberListResponse,
 } from "../../api/index.ts";
 import { hexId } from "../../base/hex-id.ts";
+import { printedCommand } from "../../base/printed-command.ts";
 import { pause } from "../../io/index.ts";
 import {
   type Command,
@@ -215,7 +217,7 @@ class Replacement {
     }
     try {
       if (step === "unknown") {
-        throw new ExitError(ExitCode.error, unknownText(this.#oldId, this.#urls));
+        throw new ExitError(ExitCode.error, unknownText(this.#session, this.#oldId, this.#urls));
       }
       if (step === "promote") await this.#promote(successor!);
       if (step === "remove") await this.#remove();
@@ -224,7 +226,7 @@ class Replacement {
     } catch (error) {
       const { message } = error as EtcdError;
       if (message === errTooManyLearners.message) {
-        throw new ExitError(ExitCode.error, tooManyLearnersText(members));
+        throw new ExitError(ExitCode.error, tooManyLearnersText(this.#session, members));
       }
       if (!WORTH_WAITING.includes(message)) throw error;
       await this.#wait(message);
@@ -246,7 +248,7 @@ class Replacement {
     if (ID === this.#learnerId || old === undefined || (name !== "" && name === old.name)) return;
     reject(
       "which is already a voter. If an interrupted run of this command has added it, " +
-        `finish the replacement with: cairn ctl member remove ${hexId(old.ID)}`,
+        `finish the replacement with: ${removalCommand(this.#session, old.ID)}`,
     );
   }
 
@@ -357,21 +359,25 @@ function successorOf(
   );
 }
 
-function tooManyLearnersText(members: readonly Member[]): string {
+function removalCommand({ target }: Session, id: bigint): string {
+  return printedCommand(`cairn ctl member remove ${hexId(id)}`, target);
+}
+
+function tooManyLearnersText(session: Session, members: readonly Member[]): string {
   const remedies = members
     .filter((member) => member.isLearner)
     .map(
       ({ ID, name, peerURLs }) =>
         `If the learner at ${peerURLs.join(",")} (${name || "not started"}) was added by mistake, ` +
-        `remove it with: etcdctl member remove ${hexId(ID)}`,
+        `remove it with: ${removalCommand(session, ID)}`,
     );
   return [errTooManyLearners.message, ...remedies].join("\n");
 }
 
-function unknownText(id: bigint, urls: readonly string[]): string {
+function unknownText({ target }: Session, id: bigint, urls: readonly string[]): string {
+  const add = `cairn ctl member add NAME --peer-urls=${urls.join(",")} --promote`;
   return (
     `${hexId(id)} is not a member, and no member has the peer URL ` +
-    `${urls.join(",")}. If the old member was already removed, continue with: cairn ctl ` +
-    `member add NAME --peer-urls=${urls.join(",")} --promote`
+    `${urls.join(",")}. If the old member was already removed, continue with: ${printedCommand(add, target)}`
   );
 }

@@ -11,6 +11,7 @@ test.each([
   "the note for the mode %p over the flag %p, with a retention of %s",
   (value, flag, amount, note) => {
     const retention = { name: "auto-compaction-retention", value: amount, flag: "0" };
-    expect(retentionNote([{ name: "auto-compaction-mode", value, flag }, retention])).toEqual(note);
+    const settings = [{ name: "auto-compaction-mode", value, flag }, retention];
+    expect(retentionNote(settings, { flags: { endpoints: "a:1" } })).toEqual(note);
   },
 );

@@ -1,4 +1,5 @@
 /** Decides who gets the console, from --console and the addresses of the member. */
+import { printedCommand, UNKNOWN_ENDPOINTS } from "../../base/printed-command.ts";
 import type { ConsoleOptions } from "../../http/index.ts";
 import type { Config } from "../settings/flag-table.ts";
 import { isSecureUrl, parseFlagUrl } from "../settings/urls.ts";
@@ -19,7 +20,7 @@ export function consoleOf(
     return [
       `This member listens on ${open} without authentication, so the ` +
         "console would show all keys to anyone on that network.",
-      "To enable the console, enable authentication (etcdctl auth enable), " +
+      `To enable the console, enable authentication (${printedCommand("cairn ctl auth enable", UNKNOWN_ENDPOINTS)}), ` +
         "require client certificates (--client-cert-auth), or start the member " +
         "with --console=read to allow anyone to view the keys.",
     ];

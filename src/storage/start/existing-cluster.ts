@@ -3,7 +3,9 @@
  * know it as a member that ran before. If it joins, the cluster's members must match its settings.
  * The errors have etcd's texts, except for `checkNeverStarted`.
  */
+
 import { goQuoteList } from "../../base/go-quote-text.ts";
+import { printedCommand, UNKNOWN_ENDPOINTS } from "../../base/printed-command.ts";
 import { hexId, type Member } from "../../state/cluster/index.ts";
 import { StartProblem } from "./start-problem.ts";
 
@@ -66,10 +68,11 @@ export function checkNotBootstrapped(self: bigint, remote: RemoteCluster | undef
 
 /** Returns the error, which begins with etcd's words. */
 export function alreadyBootstrapped({ id, name, peerUrls }: Member): StartProblem {
+  const replace = `cairn ctl member replace ${hexId(id)} --peer-urls=${peerUrls.join()} --name=${name}`;
   return new StartProblem(
     `member ${hexId(id)} has already been bootstrapped: its write-ahead log is missing. ${MOUNT_QUESTION} ` +
-      `If the log is lost, run cairn ctl member replace ${hexId(id)} --peer-urls=${peerUrls.join()} ` +
-      `--name=${name}, then start it with an empty data directory and --initial-cluster-state=existing`,
+      `If the log is lost, run ${printedCommand(replace, UNKNOWN_ENDPOINTS)}, ` +
+      "then start it with an empty data directory and --initial-cluster-state=existing",
   );
 }
 
@@ -82,14 +85,15 @@ export function checkNeverStarted(self: bigint, remote: RemoteCluster): void {
   const { name, clientUrls, peerUrls } = remote.members.find(({ id }) => id === self)!;
   if (name === "" && clientUrls.length === 0) return;
   const id = hexId(self);
+  const replace = `cairn ctl member replace ${id} --peer-urls=${peerUrls.join()}`;
   throw new StartProblem(
     `member ${id} (${name}) of this cluster has run before, but its write-ahead log ` +
       `is missing. ${MOUNT_QUESTION} ` +
       "That log records the member's votes and acknowledged writes, so " +
       "rejoining under the same ID could lose data. If the log is lost, replace the member with a new " +
-      `member: run cairn ctl member replace ${id} --peer-urls=${peerUrls.join()}, ` +
+      `member: run ${printedCommand(replace, UNKNOWN_ENDPOINTS)}, ` +
       `and start it with an empty data directory. If ` +
-      `its database still exists, cairn util repair --from-peers --name=${name} does all of this`,
+      `its database still exists, cairn util repair --from-peers --name=${name} --data-dir=DIR does all of this`,
   );
 }
 

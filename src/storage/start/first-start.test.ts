@@ -132,8 +132,8 @@ test.each([
     "member 2eff33e5f5eed9a0 has already been bootstrapped: its write-ahead log is missing. " +
       "Is its volume mounted, and are --data-dir and --wal-dir correct? " +
       "If the log is lost, run cairn ctl member replace 2eff33e5f5eed9a0 " +
-      "--peer-urls=http://127.0.0.1:47120 --name=c, then start it with an empty data directory and " +
-      "--initial-cluster-state=existing",
+      "--peer-urls=http://127.0.0.1:47120 --name=c --endpoints URLS, then start it with an empty data " +
+      "directory and --initial-cluster-state=existing",
   ],
 ] as const)("firstStart of a new cluster refuses %#", (extra, message) => {
   expect(refusal(extra).message).toBe(message);

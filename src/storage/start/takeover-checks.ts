@@ -2,6 +2,7 @@
  * Refuses data of an etcd that cannot be converted, before anything is changed. The data must pass
  * the checks for cairn's own data, and must not use features that cairn lacks.
  */
+import { printedCommand, UNKNOWN_ENDPOINTS } from "../../base/printed-command.ts";
 import { ETCD_VERSION } from "../../base/version.ts";
 import type { Disk } from "../../io/index.ts";
 import { type EtcdLog, EtcdProblem, oldDataIn, readSnapshotFile } from "../../migrate/index.ts";
@@ -41,7 +42,8 @@ export function checkTakeover(
     );
   }
   if (isDowngrading) {
-    throw new EtcdProblem("a downgrade is in progress; cancel it with `etcdctl downgrade cancel`");
+    const cancel = printedCommand("etcdctl downgrade cancel", UNKNOWN_ENDPOINTS);
+    throw new EtcdProblem(`a downgrade is in progress; cancel it with \`${cancel}\``);
   }
   const problem = versionProblem(clusterVersion, ETCD_VERSION);
   if (problem !== null) throw problem;

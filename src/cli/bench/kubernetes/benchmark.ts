@@ -13,7 +13,6 @@ import { FillSchedule, ObjectTable, type Population } from "./population.ts";
 import { findShortfall, type RunResult } from "./run-result.ts";
 import { NodeSearch } from "./search.ts";
 import { type RunDeps, SteadyRun } from "./steady-run.ts";
-import { CLEANUP_COMMAND } from "./store.ts";
 import { WriteSource } from "./write-source.ts";
 
 export interface BenchmarkPlan {
@@ -203,7 +202,7 @@ export class Benchmark {
       await this.#resize(0);
       revision = await store.release();
     } catch (error) {
-      errors.push(`cannot delete the keys: ${describe(error)}. Run: ${CLEANUP_COMMAND}`);
+      errors.push(`cannot delete the keys: ${describe(error)}. Run: ${store.cleanupCommand()}`);
       return;
     }
     try {

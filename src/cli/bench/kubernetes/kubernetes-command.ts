@@ -19,7 +19,7 @@ import { kubernetesJson, kubernetesReportText } from "./kubernetes-report.ts";
 import { API_SERVERS } from "./model.ts";
 import { LATENCY_LIMIT_MS } from "./run-result.ts";
 import { WRITES_IN_FLIGHT_MAX } from "./steady-run.ts";
-import { CLEANUP_COMMAND, Store } from "./store.ts";
+import { Store } from "./store.ts";
 import { Values } from "./values.ts";
 
 const PODS_PER_NODE_MAX = 1000;
@@ -74,7 +74,8 @@ export const kubernetesCommand: Command<BenchContext> = {
       stop: () => benchmark.stop(),
       progress: () => benchmark.progress(),
       work: () => benchmark.run().finally(() => store.close()),
-      abandon: () => io.stderr.write(`To delete any remaining keys, run: ${CLEANUP_COMMAND}\n`),
+      abandon: () =>
+        io.stderr.write(`To delete any remaining keys, run: ${store.cleanupCommand()}\n`),
     });
     io.stdout.write(
       isJson

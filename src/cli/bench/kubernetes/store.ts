@@ -5,8 +5,10 @@
  * Invariants: only keys under KEY_PREFIX are written or deleted, and only after `claim` found that
  * prefix empty. Unless the user allows it, a store that has other keys is never compacted.
  */
+
 import { CompareCompareTarget, EtcdError, errCompacted, GrpcCode } from "../../../api/index.ts";
 import { utf8 } from "../../../base/bytes.ts";
+import { printedCommand } from "../../../base/printed-command.ts";
 import { Client } from "../../../client/index.ts";
 import type { Clock } from "../../../io/index.ts";
 import type { Target } from "../load/connection-set.ts";
@@ -14,8 +16,6 @@ import { badFlag } from "../number-flags.ts";
 import { ALL_KEYS, COMPACTION_KEY, KEY_PREFIX, objectRange } from "./keys.ts";
 import type { ListMethod } from "./lister.ts";
 import type { Resource } from "./model.ts";
-
-export const CLEANUP_COMMAND = `cairn ctl del --prefix ${KEY_PREFIX}`;
 
 const CALL = { timeoutMs: 30_000 };
 const PHYSICAL_COMPACTION_TIMEOUT_MS = 600_000;
@@ -40,6 +40,11 @@ export class Store {
     this.#client = new Client({ clock, endpoints, tls, dialTimeoutMs, ...credentials });
     this.#target = target;
     this.#allowsOtherKeys = allowsOtherKeys;
+  }
+
+  cleanupCommand(): string {
+    const flags = { endpoints: this.#target.endpoints.join() };
+    return printedCommand(`cairn ctl del --prefix ${KEY_PREFIX}`, { flags });
   }
 
   close(): void {
@@ -99,7 +104,7 @@ export class Store {
     if (succeeded) return;
     badFlag(
       `the store already has keys under ${KEY_PREFIX}. If no other benchmark is running, ` +
-        `delete them with: ${CLEANUP_COMMAND}`,
+        `delete them with: ${this.cleanupCommand()}`,
     );
   }
 
