@@ -75,19 +75,12 @@ async function restoreUnderControllers() {
   await untilBackends("10.1.0.1", "10.1.0.2");
   await bindClaim("first");
 
-  const dryRun = await ctl(
-    "restore",
-    "--snapshot",
-    snapshot,
-    "--keep-leases",
-    "--dry-run",
-    "-w=json",
-  );
+  const dryRun = await ctl("restore", "--snapshot", snapshot, "--dry-run", "-w=json");
   expect(JSON.parse(dryRun).warnings.join()).toContain("replaces the Events");
   const output = await ctl("restore", "--snapshot", snapshot, "--yes");
-  const advice = expect.stringMatching(/restart kube-controller-manager.*deletes all Events/s);
+  const advice = expect.stringMatching(/restart kube-controller-manager.*replaces the Events/s);
   expect(output.split("The cluster was restored")).toEqual([advice, advice]);
-  expect((await get(`${NAMESPACE}/events/before`)).code).toBe(404);
+  expect((await get(`${NAMESPACE}/events/before`)).kind).toBe("Event");
   expect((await get(`${NAMESPACE}/pods/b`)).code).toBe(404);
 
   controllers.kill("SIGKILL");

@@ -99,6 +99,31 @@ test("an announced expiration causes one warning for each archive, unless it con
   expect(warnings[0]).toMatch(/lifecycle rule.*t\/base\/1.*tidy/);
 });
 
+long.test.each([true, false])(
+  "a lifecycle rule prevents only a new store, and its warning reaches onError (shared: %p)",
+  async (shared) => {
+    await using site = new SharedSite();
+    using _ = useEnvironment(site.bucket);
+    const errors = [];
+    const options = { shared, timeout: WAIT_MS, onError: ({ message }) => errors.push(message) };
+    site.bucket.expiring = /./;
+    for (let attempt = 0; attempt < 2; attempt++) {
+      await using refused = await open(site.location, options);
+      expect(await refused.put("k", "v").catch(String)).toContain("lifecycle rule");
+    }
+    site.bucket.expiring = /^$/;
+    {
+      await using kv = await open(site.location, options);
+      await kv.put("k", "v");
+    }
+    errors.length = 0;
+    site.bucket.expiring = /./;
+    await using kv = await open(site.location, options);
+    expect((await kv.get("k")).value).toBe("v");
+    await until(() => errors.some((message) => message.includes("lifecycle rule")));
+  },
+);
+
 long.needs("POSIX").describe("the option shared", () => {
   let project;
   beforeAll(async () => {
