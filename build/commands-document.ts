@@ -38,7 +38,8 @@ const SERVER =
 
 const CONTROL =
   "Each global flag can also be set by an environment variable, such as `ETCDCTL_ENDPOINTS` for `--endpoints`. " +
-  "Setting both the flag and its variable is an error, except for `cairn ctl --endpoints`. Under the name `cairn`, a TTL in seconds " +
+  "Setting both the flag and its variable is an error, except that `cairn ctl --endpoints` overrides " +
+  "`ETCDCTL_ENDPOINTS` and `ETCDCTL_DISCOVERY_SRV`. Under the name `cairn`, a TTL in seconds " +
   "can also be a duration, such as `15m`.";
 
 /** Defaults that `--help` does not print either. */

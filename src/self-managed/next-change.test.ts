@@ -28,7 +28,7 @@ test.each([
     null,
     "m1 m2- m3!",
     "m3",
-    "waiting for an operator to remove m3, which lost its data before the cluster became self-managed (run: cairn ctl member remove 3)",
+    "waiting for an operator to remove m3, which lost its data before the cluster became self-managed (run: cairn ctl member remove 3 --endpoints URLS)",
   ],
   [3, "m1 m2 m3!", "m3", "remove m3"],
   [3, "m1 m2 m3", "m3", "waiting for m3 to stop, because another process has its name or URL"],

@@ -1,7 +1,9 @@
 /** Opens the archive that a command names, with the keys that its flags give. */
+
 import { type Clock, silentLogger } from "../../io/index.ts";
 import { type OpenedArchive, openArchiveAt } from "../../member/archive/index.ts";
 import { badArguments, type FlagSet } from "../args/index.ts";
+import { memberEndpoint } from "./member-endpoint.ts";
 
 /** Throws ExitError for an address or a key that cannot be used. */
 export async function openArchiveOf(
@@ -26,17 +28,4 @@ export async function openArchiveOf(
     userId: process.getuid?.(),
   });
   return typeof opened === "string" ? badArguments(opened) : opened;
-}
-
-/** Returns the endpoint in a member's variables, unless they belong to another bucket. */
-export function memberEndpoint(
-  archive: string,
-  environment: Readonly<Record<string, string | undefined>>,
-): string {
-  const { ETCD_ARCHIVE, ETCD_ARCHIVE_ENDPOINT = "" } = environment;
-  return bucketOf(ETCD_ARCHIVE || archive) === bucketOf(archive) ? ETCD_ARCHIVE_ENDPOINT : "";
-}
-
-function bucketOf(archive: string): string {
-  return archive.split(/[/?]/, 3).join("/");
 }

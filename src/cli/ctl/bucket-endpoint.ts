@@ -19,7 +19,7 @@ import { CREATION_ADVICE } from "../../base/embedding-messages.ts";
 import { type ObjectStoreError, pause, silentLogger } from "../../io/index.ts";
 import { openArchiveAt } from "../../member/archive/index.ts";
 import { StartProblem } from "../../storage/index.ts";
-import { memberEndpoint } from "../archive/open-archive-of.ts";
+import { memberEndpoint } from "../archive/member-endpoint.ts";
 import { badArguments } from "../args/index.ts";
 import { exitInterrupted, waitAtInterrupt } from "../signals.ts";
 import { makeTemporaryDirectory } from "../temporary-directory.ts";

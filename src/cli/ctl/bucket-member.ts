@@ -3,7 +3,7 @@ import { SHARED_QUOTA_BYTES } from "../../base/shared-quota.ts";
 import { createLogger } from "../../io/bun/log/index.ts";
 import { type RunningMember, startMember } from "../../member/index.ts";
 import { ConfigProblem } from "../../member/settings/index.ts";
-import { memberEndpoint } from "../archive/open-archive-of.ts";
+import { memberEndpoint } from "../archive/member-endpoint.ts";
 import { settingsFrom } from "../member/settings-from.ts";
 import { fail } from "../util/expected-errors.ts";
 import type { ControlContext } from "./context.ts";

@@ -29,7 +29,16 @@ test.each([
   ["--endpoints=a:1", DISCOVERY, "% --endpoints a:1"],
   ["", DISCOVERY, "ETCDCTL_DISCOVERY_SRV=example.com ETCDCTL_DISCOVERY_SRV_NAME= %"],
   ["--endpoints=./store", SERVICE, `% --endpoints ${HERE}/store`],
-  ["--endpoints=s3://b/a", SERVICE, "ETCD_ARCHIVE_ENDPOINT=http://e % --endpoints s3://b/a"],
+  [
+    "--endpoints=s3://b/a",
+    SERVICE,
+    "ETCD_ARCHIVE= ETCD_ARCHIVE_ENDPOINT=http://e % --endpoints s3://b/a",
+  ],
+  [
+    "--endpoints=s3://b/a",
+    { ...BACKUP, ...SERVICE, AWS_ENDPOINT_URL_S3: "http://s" },
+    "ETCD_ARCHIVE_ENDPOINT= AWS_ENDPOINT_URL_S3=http://s % --endpoints s3://b/a",
+  ],
   [
     "--endpoints=/store",
     { ...BACKUP, ...SERVICE },

@@ -1,4 +1,5 @@
 /** Describes the store of a command, so that the commands in its advice reach that store from any shell. */
+
 import { resolve } from "node:path";
 import {
   bucketVariables,
@@ -6,6 +7,7 @@ import {
   PRINTED_COMMAND,
   printedCommand,
 } from "../../base/printed-command.ts";
+import { memberEndpoint } from "../archive/member-endpoint.ts";
 import type { FlagSet } from "../args/index.ts";
 import type { ControlContext } from "./context.ts";
 import { variableName } from "./environment-flags.ts";
@@ -35,7 +37,10 @@ export function commandTargetOf(
   }
   const address = (endpoints ?? flags.list("endpoints")).toSorted().join();
   if (!DIRECTORY.test(address)) {
-    const variables = bucketVariables(address, environment);
+    const ETCD_ARCHIVE_ENDPOINT = memberEndpoint(address, environment);
+    const service = bucketVariables(address, { ...environment, ETCD_ARCHIVE_ENDPOINT });
+    // The address of another archive would turn that endpoint off.
+    const variables = { ETCD_ARCHIVE: service.ETCD_ARCHIVE_ENDPOINT ? "" : undefined, ...service };
     return { variables, flags: { endpoints: address, ...login } };
   }
   // A closed directory does not know its archive.

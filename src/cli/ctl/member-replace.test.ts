@@ -295,7 +295,10 @@ test.each([
 
 test.each([
   [{ ...member(OLD, "http://old:2380"), name: "new" }, "1 (http://old:2380) is already named new"],
-  [member(0x2an, "http://typo:2380", true), "remove it with: etcdctl member remove 2a"],
+  [
+    member(0x2an, "http://typo:2380", true),
+    "remove it with: cairn ctl member remove 2a --endpoints ",
+  ],
 ])("`member add --promote` names the member that is in its way (%#)", async (other, message) => {
   const fake = await FakeMember.start((name: string, _request: unknown, call: FakeCall) => {
     if (name === "MemberList") call.answer({ members: [other] });

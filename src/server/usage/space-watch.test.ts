@@ -65,7 +65,9 @@ test.each([
   (extra, count) => {
     const world = new MemberWorld({ quotaBytes: 500_000, ...extra }).start();
     const warnings = () =>
-      world.logger.lines.filter(({ message }) => message.endsWith("set compact-when-full true"));
+      world.logger.lines.filter(({ message }) =>
+        message.endsWith("set compact-when-full true --endpoints URLS"),
+      );
     fill(world, 150_000);
     world.run(12_000);
     expect(warnings()).toEqual([]);

@@ -66,7 +66,7 @@ export class StoreSite {
 
   /** Runs the command that `text` has after `words`. */
   follow(text, words, more = "") {
-    const [, line] = new RegExp(`${words}(?:\\w+=\\S+ )*cairn ([^"\\n]*)`).exec(text);
+    const [, line] = new RegExp(`${words}(?:\\w+=\\S* )*cairn ([^"\\n]*)`).exec(text);
     return this.cairn(`${line} --command-timeout=${WAIT_MS}ms ${more}`.trim());
   }
 

@@ -9,7 +9,7 @@ export const ENGINES = { systemd: "systemd", kubernetes: "kubernetes", chart: "c
 export const RESTORE_VARIES = [
   new RegExp(`^(${Object.values(PHASE_TEXTS).join("|")}).*$`, "gm"),
   /(?<=(now at revision|--at) 10{7})\d\d/g,
-  /(?<=--endpoints )\S+|AWS_ENDPOINT_URL=\S+ /g,
+  /(?<=--endpoints )\S+|(?<=AWS_ENDPOINT_URL=)\S*/g,
 ];
 
 /** Stops the program that the reader has left running, as Ctrl-C would. */

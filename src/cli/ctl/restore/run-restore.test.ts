@@ -85,9 +85,13 @@ test("a waiting cluster rejects its own raised revision, but takes another store
   // A takeover after a crash raises the revision of an empty cluster in the same way.
   const directory = `--data-dir=${work}/raised`;
   expect(await util(`snapshot restore ${work}/blank.db ${directory}`)).toBe(0);
+  const own = `--snapshot=${work}/own.db`;
+  {
+    await using raised = await startControlMember(directory);
+    await succeed(raised, `snapshot save ${work}/own.db`);
+  }
   await using member = await startControlMember(directory, "--await-restore");
-  await succeed(member, `snapshot save ${work}/own.db`);
-  const { stderr } = await member.run(`cairn restore --snapshot=${work}/own.db --yes`);
+  const { stderr } = await member.run(`cairn restore ${own} --yes`);
   expect(stderr).toContain("no key was ever written");
   await succeed(member, `restore --snapshot=${work}/drained.db --yes`, "put a b");
 });

@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test";
-import { memberEndpoint } from "./open-archive-of.ts";
+import { memberEndpoint } from "./member-endpoint.ts";
 
 test("commands use a member's endpoint variable, but not for another bucket", () => {
   const ETCD_ARCHIVE_ENDPOINT = "http://127.0.0.1:9000";
