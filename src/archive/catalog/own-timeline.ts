@@ -1,8 +1,6 @@
 /** Decides which timeline is a member's own, and whether it may become the current one. This file does no I/O. */
 
-import { rebuildAdvice } from "../../base/recovery-advice.ts";
-import { shellWord } from "../../base/shell-word.ts";
-import { type ArchiveTarget, promoteCommand } from "../format/archive-command.ts";
+import { type ArchiveTarget, promoteCommand, rebuildFrom } from "../format/archive-command.ts";
 import { ArchiveProblem } from "../format/archive-problem.ts";
 import type { Timeline } from "../format/manifests.ts";
 import { clusterOf, ofCluster } from "../format/names.ts";
@@ -58,7 +56,7 @@ export function continuedTimeline(
     `${url} contains another cluster (${current ?? names.at(-1)}), and this member ` +
       "has no data. To continue that cluster, start with its original --name, " +
       "--initial-advertise-peer-urls and --initial-cluster-token. To rebuild it instead, " +
-      `${rebuildAdvice(`--from ${shellWord(url)}`)}. For a new cluster, choose another location, such as ${url}/new`,
+      `${rebuildFrom(target)}. For a new cluster, choose another location, such as ${url}/new`,
   );
 }
 

@@ -41,8 +41,8 @@ async function withMember(flags, environment, use) {
   const url = `${flags[1].split("=")[1]}/kv/key`;
   const put = (body) => until(async () => (await fetch(url, { method: "PUT", body })).ok);
   const get = async () => {
-    const response = await until(() => fetch(url).then((each) => each.ok && each));
-    return response.text();
+    await until(async () => (await fetch(url)).ok);
+    return (await fetch(url)).text();
   };
   await use(put, get);
   await member.stop();
@@ -59,9 +59,12 @@ long.test.concurrent.each(["a flag", "a variable"])(
     const { environment } = isFlag ? other : own;
     const endpoint = isFlag ? [`--archive-endpoint=${own.environment.AWS_ENDPOINT_URL}`] : [];
     const flags = [...(await memberFlags()), "--in-memory", `--archive=${ARCHIVE}`, ...endpoint];
-    flags.push(`--archive-key-file=${directory}/key`);
+    flags.push("--archive-sync", `--archive-key-file=${directory}/key`);
+    let intact;
     await withMember(flags, environment, async (put) => {
-      for (const value of ["first", "second", "lost"]) await put(value);
+      for (const value of ["first", "second"]) await put(value);
+      intact = own.names("/log/").at(-1);
+      await put("lost");
     });
     // The other service has the same archive, so a misdirected command would succeed there.
     other.objects = structuredClone(own.objects);
@@ -73,9 +76,9 @@ long.test.concurrent.each(["a flag", "a variable"])(
     };
     const paste = (text) => shell(/run: (.*--yes[^"\n]*)/.exec(text)[1], otherShell, "/");
 
-    // The last object records the stop, and the one before it has the last write.
     for (const name of own.names("/merged/")) own.objects.delete(name);
-    for (const name of own.names("/log/").slice(-2)) own.objects.get(name).body[60] ^= 1;
+    for (const name of own.names("/log/").filter((each) => each > intact))
+      own.objects.get(name).body[60] ^= 1;
     const refused = await run("cairn", flags, environment);
     expect(refused.code).toBe(1);
     expect(await paste(refused.stderr)).toContain("The writes after revision 3 (");
