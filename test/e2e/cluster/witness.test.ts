@@ -129,6 +129,7 @@ long.test("doctor and recover-quorum name the holder for which a member waits", 
   cluster.restart(outdated);
   const waits = new RegExp(`waiting for member ${memberId}.* loses every write`);
   await expectDiagnosis(cluster, outdated, waits);
+  expect(await page(outdated, "/metrics")).toContain("\ncairn_witness_ready 0\n");
   const directory = `--data-dir=${outdated.dataDirectory}`;
   const { text } = await run("util", "recover-quorum", "--dry-run", directory);
   // The killed member may not have applied the entry with its peer's name.
@@ -183,32 +184,60 @@ long.test(
   },
 );
 
-long
-  .needs(`commit ${PREVIOUS_RELEASE}`)
-  .test(
-    "two members are upgraded, get a witness and are rolled back, and lose no write",
-    async () => {
-      await using store = witnessDirectory();
-      const [flags, older] = [[], [released, "server"]];
-      await using cluster = await start(flags, older);
-      const check = keepWriting(cluster);
-      const roll = async (command) => {
-        for (const member of cluster.members) {
-          await member.terminate();
-          member.command = command;
-          cluster.restart(member);
-          await cluster.waitHealthy();
-        }
-      };
-      flags.push(store.flag);
-      await roll(cairnCommand("server"));
-      const [leader] = await ready(cluster);
-      await leader.kill();
-      await put(cluster, "alone");
-      cluster.restart(leader);
-      await ready(cluster);
-      flags.pop();
-      await roll(older);
-      await check();
-    },
-  );
+const withRelease = long.needs(`commit ${PREVIOUS_RELEASE}`);
+const [OLDER, NEWER] = [[released, "server"], cairnCommand("server")];
+
+/** Restarts a member with another program. */
+async function change(cluster, member, command) {
+  await member.terminate();
+  member.command = command;
+  cluster.restart(member);
+}
+
+/** Kills a member, expects the other one to accept a write, and waits until either can continue alone again. */
+async function failOver(cluster, victim) {
+  await ready(cluster);
+  await victim.kill();
+  await put(cluster, `without ${victim.name}`);
+  cluster.restart(victim);
+  await ready(cluster);
+}
+
+withRelease.test.each(["leader", "follower"])(
+  "a pair is upgraded with its %s first and rolled back, fails over in between, and loses no write",
+  async (role) => {
+    await using store = witnessDirectory();
+    await using cluster = await start([store.flag], OLDER);
+    const members = await ready(cluster);
+    const [first, second] = role === "leader" ? members : members.toReversed();
+    const check = keepWriting(cluster);
+    await change(cluster, first, NEWER);
+    await failOver(cluster, second);
+    await change(cluster, second, NEWER);
+    await ready(cluster);
+    await change(cluster, first, OLDER);
+    await failOver(cluster, second);
+    await change(cluster, second, OLDER);
+    await ready(cluster);
+    await check();
+  },
+);
+
+withRelease.test("a holder is upgraded and rolled back while its peer is dead", async () => {
+  await using store = witnessDirectory();
+  await using cluster = await start([store.flag], OLDER);
+  const [dead, holder] = await ready(cluster);
+  const check = keepWriting(cluster);
+  await dead.kill();
+  for (const command of [NEWER, OLDER, NEWER]) {
+    await put(cluster, "alone");
+    // A clean stop would wait for the peer first.
+    await holder.kill();
+    holder.command = command;
+    cluster.restart(holder);
+  }
+  await put(cluster, "alone");
+  cluster.restart(dead);
+  await failOver(cluster, holder);
+  await check();
+});
