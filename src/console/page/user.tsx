@@ -34,7 +34,8 @@ export function User() {
           onConfirm={onConfirm}
           onClose={() => setLosses([])}
         >
-          Logging out {losses.join(", and ")}. It applies to all of your tabs.
+          Logging out {losses.join(", and ")}. It applies to all of your tabs, including closed
+          ones.
         </Confirmation>
       )}
     </div>

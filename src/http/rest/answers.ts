@@ -65,6 +65,8 @@ export function refusalOf(error: EtcdError): Refusal {
   const { code, message, retryMs } = error;
   const headers: Record<string, string> = {};
   if (retryMs > 0) headers["Retry-After"] = String(Math.ceil(retryMs / 1000));
+  // Other errors with status 503 leave the outcome of a write unknown.
+  if (code === GrpcCode.ResourceExhausted) headers["Cairn-Error"] = "resource-exhausted";
   const text = message.replace(/^etcdserver: (?:mvcc: )?/, "");
   const applied: Applied | undefined =
     error instanceof AppliedWriteError

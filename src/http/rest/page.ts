@@ -14,6 +14,9 @@ export async function pageOf(operations: readonly Operation[]): Promise<string> 
 <main>
 <h1>Keys over HTTP</h1>
 <p>Each form sends its request to this member. The API is also described in <a href="openapi.json">openapi.json</a>.</p>
+<p>With authentication, each request logs in as this user:</p>
+<label>User<input id="user" autocomplete="off"></label>
+<label>Password<input id="password" type="password" autocomplete="off"></label>
 ${operations.map(formOf)}
 </main>
 `;
@@ -51,8 +54,23 @@ const encoded = (text) => encodeURIComponent(text).replaceAll("%2F", "/");
 // Browsers take these parts out of a path.
 const folders = /(?:^|\/)\.{1,2}(?:\/|$)/;
 
+const [user, password] = document.querySelectorAll("#user, #password");
+// Neither the password nor a response outlasts this page or a logout from the console.
+new BroadcastChannel("cairn " + root + " ").onmessage = () => location.reload();
+addEventListener("pagehide", () => document.body.replaceChildren());
+addEventListener("pageshow", ({ persisted }) => persisted && location.reload());
+
+async function logIn(signal) {
+  if (user.value === "") return {};
+  const body = JSON.stringify({ name: user.value, password: password.value });
+  const response = await fetch(root + "/v3/auth/authenticate", { method: "POST", body, signal });
+  const { token, message } = await response.json();
+  if (!response.ok) throw new Error(message);
+  return { "Grpc-Metadata-Token": token };
+}
+
 async function send(form, signal, show) {
-  const headers = {};
+  const headers = await logIn(signal);
   const query = [];
   let path = root + form.dataset.path;
   for (const { name, value, dataset } of form.querySelectorAll("input, select")) {

@@ -19,8 +19,9 @@ import {
   type VerifiedUser,
 } from "../../api/index.ts";
 import { base64Bytes, base64Text, utf8, utf8Text } from "../../base/bytes.ts";
-import { bareToken } from "../bare-token.ts";
+import { isFromBrowser } from "../browser.ts";
 import type { ConnectionInfo } from "../fetch/fetch-handler.ts";
+import { tokenOf } from "../json/index.ts";
 import { Refusal } from "./answers.ts";
 import { type MemberCallParts, pacedClient, RequestCalls } from "./member-calls.ts";
 
@@ -29,6 +30,15 @@ const VERIFIED_MAX = 1000;
 /** Maximum number of logins for one request. A login is repeated if users change while it is answered. */
 const LOGINS_MAX = 10;
 const BASIC = /^Basic +([A-Za-z0-9+/=]+)$/i;
+/** Challenges, each with the error for a request without credentials. Some programs send a password only after one. */
+const FOR_PROGRAMS = [
+  'Basic realm="cairn", charset="UTF-8"',
+  "a user name and password are required",
+] as const;
+const FOR_BROWSERS = [
+  'Bearer realm="cairn"',
+  "a browser must send a token; enter a user and a password on the page /api, or use /console",
+] as const;
 const UNKNOWN_CALLER: readonly EtcdError[] = [
   errInvalidAuthToken,
   errAuthOldRevision,
@@ -57,24 +67,23 @@ export class Users {
     info: ConnectionInfo,
     act: (context: CallContext, calls: RequestCalls) => Promise<Result>,
   ): Promise<Result> {
-    const given = request.headers.get("authorization") ?? "";
+    const given = tokenOf(request.headers) ?? "";
     const credentials = BASIC.exec(given)?.[1];
     const calls = new RequestCalls(this.#parts);
     let context: CallContext | undefined;
     try {
       context =
         credentials === undefined
-          ? contextOf(info, bareToken(given) || null, { user: null })
+          ? contextOf(info, given || null, { user: null })
           : contextOf(info, null, { user: await this.#verify(info, credentials, request) });
       return await act(context, calls);
     } catch (error) {
       if (context !== undefined && error instanceof EtcdError)
         calls.reportFailure(routeOf(request), context, error);
       if (!UNKNOWN_CALLER.includes(error as EtcdError)) throw error;
-      const text = error === errUserEmpty ? "a user name and password are required" : `${error}`;
-      throw new Refusal(401, text.replace("etcdserver: ", ""), {
-        "WWW-Authenticate": 'Basic realm="cairn", charset="UTF-8"',
-      });
+      const [challenge, required] = isFromBrowser(request.headers) ? FOR_BROWSERS : FOR_PROGRAMS;
+      const text = error === errUserEmpty ? required : `${error}`.replace("etcdserver: ", "");
+      throw new Refusal(401, text, { "WWW-Authenticate": challenge });
     }
   }
 

@@ -109,6 +109,34 @@ describeInBrowser("the console's users", (browser) => {
     await other.see("Your keys");
   });
 
+  test("a logout asks about the draft of a tab that is on another site, and counts it once", async () => {
+    await using context = await browser().newContext();
+    const first = await openAs("tom", "", context);
+    const { page, see } = await openAs("tom", "/keys?key=team/notes&edit", context);
+    page.on("dialog", (dialog) => dialog.accept());
+    await page.locator("textarea:focus").fill("unsaved");
+    await page.reload();
+    await see("Your draft is kept in this tab.");
+    await page.goto("about:blank");
+    await first.page.waitForFunction(() => JSON.stringify(localStorage).includes(" left"));
+    await first.press("Log out");
+    await first.see("Logging out discards 1 unsaved draft.");
+  });
+
+  test("a link that is opened in the tab of an ended session survives another user's login", async () => {
+    await using tab = await openAs("tom", "");
+    await endTokens(member.url, "tom", "word");
+    await tab.see("Your session has ended.");
+    await tab.open("/keys?key=config/shop/banner");
+    await tab.logIn("ann", "word");
+    await tab.page.locator(".value").waitFor();
+    // A view that the previous user has seen is not passed on.
+    await endTokens(member.url, "ann", "word");
+    await tab.page.reload();
+    await tab.logIn("tom", "word");
+    await tab.see("Your keys");
+  });
+
   test("a logout asks about a move in another tab, which then reports how far it got", async () => {
     const token = await tokenOfRoot(member.url);
     await call(member.url, "kv/put", { key: btoa("team/from/a") }, token);
@@ -285,7 +313,7 @@ describeInBrowser("the console's users", (browser) => {
       port: 0,
       fetch({ url, method, headers, body }) {
         const [, cluster, path] = /^http:\/\/[^/]+\/([^/]+)(.*)/.exec(url);
-        if (cluster === "b") tokens.add(headers.get("Authorization"));
+        if (cluster === "b") tokens.add(headers.get("Grpc-Metadata-Token"));
         return fetch(member.url + path, { method, headers, body, decompress: false });
       },
     });

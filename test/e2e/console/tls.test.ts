@@ -12,7 +12,7 @@ import { memberFlags, start } from "../../support/server-process.ts";
 import { Authority, certificateFlags, install } from "../member/doctor-tls.ts";
 import { startFilled } from "./member.ts";
 import { describeInBrowser, openTab } from "./suite.ts";
-import { limitAccess } from "./users.ts";
+import { call, limitAccess, tokenOfRoot } from "./users.ts";
 
 /** Ends TLS without offering HTTP/2, and passes each connection to the socket that `open` returns. */
 async function startProxy(authority: Authority, open) {
@@ -55,7 +55,7 @@ describeInBrowser("the console with TLS", (browser) => {
     await tabs[0].see("Without HTTP/2, a browser has connections for 4 watches");
   });
 
-  test("a certificate whose name is no user leads to the password form", async () => {
+  test("a certificate whose name is no user leads to the password form, until the user is added", async () => {
     using place = mkdtempDisposableSync(join(tmpdir(), "cairn-console-"));
     const authority = new Authority("ca");
     install(`${place.path}/tls`, authority.issue("member"));
@@ -67,6 +67,7 @@ describeInBrowser("the console with TLS", (browser) => {
       `--listen-client-urls=${plain},https://127.0.0.1:${port}`,
       ...certificateFlags({ place: { directory: place.path } }),
       "--in-memory",
+      "--console=write",
       "--bcrypt-cost=4",
     ]);
     await using _ = { [Symbol.asyncDispose]: () => member.stop() };
@@ -83,5 +84,22 @@ describeInBrowser("the console with TLS", (browser) => {
     expect(await tab.page.innerText("body")).not.toContain("laptop");
     await tab.logIn("ann", "word");
     await tab.see("You are logged in as ann");
+    await tab.press("Log out");
+    await tab.see("Authentication is enabled.");
+
+    const token = await tokenOfRoot(plain);
+    const addUser = async () => {
+      await call(plain, "auth/user/add", { name: "laptop", password: "word" }, token);
+      await call(plain, "auth/user/grant", { user: "laptop", role: "root" }, token);
+    };
+    tab.allow(403);
+    await addUser();
+    await tab.see("Recent activity");
+    await tab.open("/keys?prefix=a/&new");
+    await tab.page.locator("textarea").fill("unsaved");
+    await call(plain, "auth/user/delete", { name: "laptop" }, token);
+    await tab.see("Authentication is enabled.");
+    await addUser();
+    expect(await tab.page.locator("textarea").inputValue()).toBe("unsaved");
   });
 });

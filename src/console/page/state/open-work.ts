@@ -19,8 +19,9 @@ export interface OpenWork {
 
 const START = `${SCOPE}work `;
 const OWN_KEY = START + crypto.getRandomValues(new Uint32Array(2)).join();
+const NO_WORK: OpenWork = { draftCount: 0, progress: undefined };
 
-let own: OpenWork = { draftCount: 0, progress: undefined };
+let own = NO_WORK;
 
 /** Progress of the write that a logout has interrupted in this tab. It is reported once. */
 export const interruptedWork = readUserState<OpenWork>("interrupted")[0]?.progress;
@@ -33,11 +34,29 @@ onSessionChange(() => noteOpenWork({}));
 
 export function noteOpenWork(changed: Partial<OpenWork>): void {
   own = { ...own, ...changed };
+  publish(OWN_KEY, own);
+}
+
+/**
+ * Keeps an entry for the stored drafts while the tab shows another site, or is closed and can be reopened. It must be
+ * called before `guardSession`, whose listener closes the session.
+ */
+export function trackLeftDrafts(): void {
+  for (const { key } of readUserState<{ key: string }>("left")) publish(key, NO_WORK);
+  keepUserState("left", null);
+  addEventListener("pagehide", () => {
+    const key = `${OWN_KEY} left`;
+    const draftCount = readUserState("draft ").length;
+    if (draftCount > 0 && keepUserState("left", { key })) publish(key, { ...NO_WORK, draftCount });
+  });
+}
+
+function publish(key: string, work: OpenWork): void {
   const user = ownerOfTab();
-  const isOpen = user !== undefined && (own.draftCount > 0 || own.progress !== undefined);
+  const isOpen = user !== undefined && (work.draftCount > 0 || work.progress !== undefined);
   try {
-    if (isOpen) localStorage.setItem(OWN_KEY, JSON.stringify({ ...own, user }));
-    else localStorage.removeItem(OWN_KEY);
+    if (isOpen) localStorage.setItem(key, JSON.stringify({ ...work, user }));
+    else localStorage.removeItem(key);
   } catch {
     // Without the storage, a logout asks only about the work of its own tab.
   }

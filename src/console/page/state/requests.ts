@@ -16,9 +16,12 @@ export class Problem extends Error {
   readonly status: number;
   /** True if the request has changed keys although it failed. */
   readonly isApplied: boolean;
+  /** True if the member has rejected the request for lack of space, memory or capacity. */
+  readonly isExhausted: boolean;
 
-  constructor(status: number, message: string, isApplied = false) {
+  constructor(status: number, message: string, isApplied = false, isExhausted = false) {
     super(message);
+    this.isExhausted = isExhausted;
     this.isApplied = isApplied;
     this.status = status;
   }
@@ -68,13 +71,14 @@ export function denial(): Problem {
 
 export async function send(path: string, options: RequestInit = {}): Promise<Response> {
   const headers = new Headers(options.headers);
-  // This header keeps the browser from asking for a password itself.
+  // The member serves such requests while it waits for a quorum, and applies --console to them.
   headers.set("X-Requested-With", "console");
   const { login, state } = session();
   const needsSession = !PUBLIC_PATHS.includes(path);
   if (needsSession && state !== "open") throw new Problem(UNAUTHORIZED, ENDED);
   const token = login?.token ?? null;
-  if (token !== null) headers.set("Authorization", token);
+  // A proxy may need the header Authorization for a password of its own.
+  if (token !== null) headers.set("Grpc-Metadata-Token", token);
   let response: Response;
   try {
     response = await fetch(ROOT + withNameBehind(withConsistency(path, options)), {
@@ -100,7 +104,13 @@ export async function send(path: string, options: RequestInit = {}): Promise<Res
     if (session().login === login) endSession();
     throw new Problem(UNAUTHORIZED, applied === true ? message : ENDED, applied === true);
   }
-  throw new Problem(status, message === DENIED ? NOT_ALLOWED : message, applied === true);
+  const isExhausted = response.headers.get("Cairn-Error") === "resource-exhausted";
+  throw new Problem(
+    status,
+    message === DENIED ? NOT_ALLOWED : message,
+    applied === true,
+    isExhausted,
+  );
 }
 
 /** Sends a request that fails if the member does not respond in time. */

@@ -95,8 +95,10 @@ const store = createStore<Session>({
 });
 /** User to whom the tab's state belongs. It is remembered while authentication is disabled. */
 let owner: string | undefined = stored?.user ?? readUserState<{ user: string }>("owner")[0]?.user;
+/** Address of the link that has loaded this page, until a user has seen its view. */
+let unseenLink: string | undefined;
 let onLogout: () => void = () => {};
-/** Carries the name of a user who logs out to the other tabs. */
+/** Carries the name of a user who logs out to the other tabs, including those of the page /api. */
 let logouts: BroadcastChannel | undefined;
 
 export const { get: session, use: useSession, subscribe: onSessionChange } = store;
@@ -114,12 +116,16 @@ export function keepLogin(user: string, token: string): void {
   const id = sharedIdOf(user) ?? ownId ?? crypto.getRandomValues(new Uint32Array(2)).join();
   withSharedId(user, (key) => localStorage.setItem(key, id));
   if (adopt(user)) change({ id, user, token }, "open");
-  else startOver({ id, user, token });
+  else startOver({ id, user, token }, location.href === unseenLink ? unseenLink : undefined);
 }
 
-/** Starts over if the member reports another user than the one whose state the tab has, as for a certificate. */
+/** Continues as the user whom the member reports, as for a certificate. Starts over if the tab's state is another's. */
 export function confirmUser(user: string): void {
-  if (session().state === "open" && !adopt(user)) startOver(null);
+  const { login, state } = session();
+  if (state === "closed" || login?.token === null) return;
+  unseenLink = undefined;
+  if (!adopt(user)) startOver(null);
+  else if (state !== "open") change(null, "open");
 }
 
 /** Returns the user to whom the tab's state belongs, unless the page is about to be replaced. */
@@ -155,6 +161,7 @@ export function setRenewing(isRenewing: boolean): void {
 /** Continues without a login, because authentication is disabled. */
 export function dropLogin(): void {
   const { login, state } = session();
+  unseenLink = undefined;
   if (login !== null || state !== "open") change(null, "open");
 }
 
@@ -165,12 +172,14 @@ export function logOut(): void {
   startOver(null);
 }
 
-function startOver(next: Login | null): void {
+function startOver(next: Login | null, address = addressOf("")): void {
   clearUserState();
   keepUserState("login", next);
   if (next === null) onLogout();
   close();
-  location.replace(addressOf(""));
+  // A page that replaces itself keeps the state of its history entry.
+  if (address === unseenLink) history.replaceState(null, "");
+  location.replace(address);
 }
 
 function close(): void {
@@ -186,6 +195,7 @@ export function guardSession(): void {
     if (history.state !== null && history.state !== id) goTo(addressOf(""), true);
     history.replaceState(id, "");
   };
+  if (history.state === null && session().login !== null) unseenLink = location.href;
   checkEntry();
   addEventListener("popstate", checkEntry);
   // A page in the back/forward cache would miss a logout, so it is emptied, and loaded again if the user returns.

@@ -13,7 +13,8 @@ const [{ deleteKey, deletePrefix, lastDeletion, writeKey }, { restoreKey }] = aw
 afterEach(() => jest.restoreAllMocks());
 
 const respond = (response) => spyOn(globalThis, "fetch").mockImplementation(async () => response());
-const failure = (status, error, more) => () => Response.json({ error, ...more }, { status });
+const failure = (status, error, more, headers) => () =>
+  Response.json({ error, ...more }, { status, headers });
 const writes = [() => writeKey("k", "v", null), () => deleteKey("k", { revision: 5 })];
 
 test.each([
@@ -21,7 +22,7 @@ test.each([
   ["an internal error", failure(500, "context canceled")],
   ["a timeout", failure(503, "etcdserver: request timed out")],
   ["a proxy's error page", () => new Response("<html>", { status: 520 })],
-  ["a proxy's error that mentions a quota", failure(502, "upstream quota")],
+  ["a proxy's error that mentions a quota", failure(503, "upstream quota")],
 ])("the outcome of a write is unknown after %s", async (_what, response) => {
   respond(response);
   for (const write of writes) {
@@ -30,11 +31,11 @@ test.each([
 });
 
 test.each([
-  [412, "the key has changed", false],
-  [503, "mvcc: database space exceeded", false],
-  [500, "the request was applied at revision 6", true],
-])("a known outcome is reported as it is: %d %s", async (status, message, applied) => {
-  respond(failure(status, message, { applied }));
+  [412, "the key has changed", false, {}],
+  [503, "mvcc: database space exceeded", false, { "Cairn-Error": "resource-exhausted" }],
+  [500, "the request was applied at revision 6", true, {}],
+])("a known outcome is reported as it is: %d %s", async (status, message, applied, headers) => {
+  respond(failure(status, message, { applied }, headers));
   for (const write of writes) {
     await expect(write()).rejects.toMatchObject({ status, message, isApplied: applied });
   }

@@ -5,9 +5,6 @@ import { isLockKey, LOCK_NOT_WRITABLE } from "./locks.ts";
 import { Problem, sendWithTimeout } from "./requests.ts";
 import { createStore } from "./store.ts";
 
-/** Errors with status 503 that mean that nothing was written. */
-const REJECTED = /space|quota|too many requests/;
-
 let writes = 0;
 const told = createStore(0);
 /** The latest write whose outcome is unknown. A repeat gets the same ID, so that it is applied only once. */
@@ -54,10 +51,8 @@ async function change(
     unconfirmed = null;
     return response;
   } catch (error) {
-    const { status, message } = error as Problem;
-    const isRejected =
-      (status >= 400 && status < 500) || (status === 503 && REJECTED.test(message));
-    if (isRejected || (error as Problem).isApplied) throw error;
+    const { status, message, isExhausted, isApplied } = error as Problem;
+    if ((status >= 400 && status < 500) || isExhausted || isApplied) throw error;
     unconfirmed = { request, id };
     throw new Problem(
       0,
