@@ -52,6 +52,9 @@ export const clusterOverview = z.strictObject({
     .boolean()
     .check(z.describe("True if no faults were found. There may still be warnings.")),
   summary: z.string(),
+  canFailOver: z
+    .optional(z.boolean())
+    .check(z.describe("Present if either of two voters can continue alone, using their witness.")),
   findings: z.array(
     z.strictObject({
       check: z.string().check(z.describe("Name of the check of `doctor`, such as archive.")),

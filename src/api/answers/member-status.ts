@@ -89,6 +89,7 @@ export const witnessState = z.strictObject({
   holder: z
     .optional(z.string())
     .check(z.describe("ID of the only member that is known to have every acknowledged write.")),
+  holderName: z.optional(z.string()).check(z.describe("Name of the holder, if it is known.")),
   message: z.optional(z.string()).check(z.describe("The state or its cause. Requires root.")),
 });
 
@@ -128,6 +129,7 @@ export const memberStatus = z.strictObject({
   isRoot: z
     .boolean()
     .check(z.describe("True if the user has the root role or if authentication is disabled.")),
+  isConsoleWritable: z.optional(z.boolean()).check(z.describe("Whether --console is `write`.")),
   isLoadHidden: z
     .optional(z.boolean())
     .check(z.describe("Present if /debug/top rejects this caller, who is remote and anonymous.")),

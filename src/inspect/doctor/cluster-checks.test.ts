@@ -1013,8 +1013,13 @@ const FAILED = { witness: { state: "failed", message: "access denied" } };
 const WAITING = { witness: { state: "waiting", message: "no mark" } };
 
 test.each([
-  ["both can continue", READY, READY, /^$/],
-  ["neither has the flag", { witness: null }, { witness: null }, /^size risk [^\n]*$/],
+  ["both can continue", READY, READY, /^witness note Either member can continue alone[^\n]*$/],
+  [
+    "neither has the flag",
+    { witness: null },
+    { witness: null },
+    /^size risk [^\n]*member add[^\n]*--witness[^\n]*$/,
+  ],
   ["the follower knows an earlier record", HELD_BY_2, READY, /^$/],
   ["one lacks the flag", { witness: null }, WAITING, /^witness risk m1 runs without[^\n]*$/],
   ["the store fails for the follower", FAILED, READY, /^witness risk m1 cannot.*access denied/],
@@ -1038,6 +1043,18 @@ test.each([
     /^members fault m1 .*\nwitness risk Only m2 .*the cluster accepts writes[^\n]*$/,
   ],
   [
+    "the store fails under a holder that is alone",
+    null,
+    { witness: { ...FAILED.witness, holder: "2" } },
+    /m2 cannot use the witness.*\nwitness risk Only m2 .*accepts writes.*Do not stop.* m2 until the witness works and m1/,
+  ],
+  [
+    "the survivor is about to take over",
+    { ...READY, leader: 0n },
+    null,
+    /^quorum fault .*takes over(?!.*recover)/,
+  ],
+  [
     "the holder is down",
     { ...HELD_BY_2, leader: 0n },
     null,
@@ -1047,13 +1064,13 @@ test.each([
     "a voter and the store are down",
     { ...FAILED, leader: 0n },
     null,
-    /^quorum fault .*the witness have both failed: access denied/,
+    /^quorum fault .*the witness have both failed. The reason: access denied/,
   ],
   [
     "a voter is down, and the witness does not entitle the other",
     { ...WAITING, leader: 0n },
     null,
-    /^quorum fault .*the witness is not ready: no mark.* lose its writes/,
+    /^quorum fault .*the witness is not ready.*no mark.*put it back. Otherwise.* lose its writes/,
   ],
 ])("two voters with a witness: %s", (_, first, second, expected) => {
   const members = [first, second].map((own, at) =>
@@ -1300,3 +1317,10 @@ test.each([
 function lagging(lagSeconds) {
   return { ...REPORT, archive: { ...REPORT.archive, lagSeconds } };
 }
+
+test("members with the same long history share one warning", () => {
+  const long = { report: { ...REPORT, compactRevision: 0 } };
+  const members = [1, 2, 3].map((id) => member(id, long));
+  const found = findingsOf(CLUSTER_CHECKS, cluster({ members }));
+  expect(found.map(({ check }) => check)).toEqual(["history"]);
+});

@@ -168,7 +168,7 @@ export const quotas: ClusterCheck = {
   },
 };
 
-export const history: ClusterCheck = each(
+const historyOfEach: ClusterCheck = each(
   "history",
   "Is the history being compacted?",
   (report, name, facts) => {
@@ -197,6 +197,16 @@ export const history: ClusterCheck = each(
     return { severity: "risk", what, remedy };
   },
 );
+
+/** All members have the same history, so one warning stands for all. */
+export const history: ClusterCheck = {
+  ...historyOfEach,
+  look: (facts) => {
+    const findings = historyOfEach.look(facts);
+    const warning = findings.find(({ severity }) => severity === "risk");
+    return findings.filter((finding) => finding.severity !== "risk" || finding === warning);
+  },
+};
 
 /** Number of open files from which most of them are connections, and the memory that one of those takes at least. */
 const MANY_CONNECTIONS = 500;

@@ -57,6 +57,7 @@ export function readMemberStatus(
     witness: witnessOf(member, isRoot) ?? undefined,
     user,
     isRoot,
+    isConsoleWritable: config.console === "write",
     isLoadHidden: !(access.isOn() || isTrusted || config["enable-pprof"]) || undefined,
     peerProblems: isAnonymous ? [] : peerProblemsOf({ member, config, transport }),
     endpoint: listed.find(({ id }) => id === memberId)?.clientUrls[0],

@@ -6,9 +6,13 @@ import type { EdgeParts } from "../network/edge-parts.ts";
 export function witnessOf(member: EdgeParts["member"], isRoot: boolean): WitnessState | null {
   if (member.witness === null) return null;
   const { state, holder, message } = member.witness.view();
+  const names = new Map(
+    member.state.membership.members().map(({ id, name }) => [`member ${hexId(id)}`, name]),
+  );
   return {
     state,
     holder: holder === 0n ? undefined : hexId(holder),
-    message: isRoot ? message : undefined,
+    holderName: names.get(`member ${hexId(holder)}`) || undefined,
+    message: isRoot ? message.replace(/member \w+/g, (text) => names.get(text) || text) : undefined,
   };
 }

@@ -127,7 +127,7 @@ long.test("doctor and recover-quorum name the holder for which a member waits", 
   const { memberId } = JSON.parse(await page(holder, "/status"));
   await holder.kill();
   cluster.restart(outdated);
-  const waits = new RegExp(`waiting for member ${memberId}.* loses every write`);
+  const waits = new RegExp(`waiting for (${holder.name}|member ${memberId}).* loses every write`);
   await expectDiagnosis(cluster, outdated, waits);
   expect(await page(outdated, "/metrics")).toContain("\ncairn_witness_ready 0\n");
   const directory = `--data-dir=${outdated.dataDirectory}`;

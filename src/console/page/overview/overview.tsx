@@ -15,6 +15,7 @@ import { getJson } from "../state/requests.ts";
 import { useConnection, useOutage } from "../state/status.ts";
 import { useData } from "../state/use-data.ts";
 import { countText } from "../text/format.ts";
+import { failoverRiskOf } from "../text/outage.ts";
 import { Curves } from "./curves.tsx";
 import { Findings } from "./findings.tsx";
 import { Members } from "./members.tsx";
@@ -43,11 +44,18 @@ function RootOverview() {
 function UserOverview() {
   const { status, state } = useConnection();
   const outage = useOutage();
+  const risk = status && outage === null ? failoverRiskOf(status) : null;
   const summary =
     outage?.consequence ?? `Member ${status?.name} has a leader and reports no alarms.`;
   return (
     <>
-      <Verdict isCurrent={state === "connected"} isWell={outage === null} summary={summary} />
+      <Verdict
+        isCurrent={state === "connected"}
+        isWell={outage === null}
+        hasRisk={risk !== null}
+        summary={summary}
+      />
+      {risk !== null && state === "connected" && <p>{risk}</p>}
       {outage !== null && state === "connected" && <p>{outage.cause}</p>}
       {status?.user && (
         <p class="note">
@@ -66,14 +74,17 @@ interface VerdictProps {
   /** False if the state could not be refreshed. */
   readonly isCurrent: boolean;
   readonly isWell: boolean;
+  /** Whether there is a warning, although the cluster works. */
+  readonly hasRisk: boolean;
   readonly summary: string;
 }
 
-function Verdict({ isCurrent, isWell, summary }: VerdictProps) {
+function Verdict({ isCurrent, isWell, hasRisk, summary }: VerdictProps) {
   if (!isCurrent) return <h1>The current state is unknown. This is the last known state.</h1>;
+  const state = !isWell ? "unwell" : hasRisk ? "at-risk" : "well";
   return (
-    <header class={isWell ? "verdict well" : "verdict unwell"}>
-      <Icon name={isWell ? "well" : "warning"} />
+    <header class={`verdict ${state}`}>
+      <Icon name={state === "well" ? "well" : "warning"} />
       <h1>{summary}</h1>
     </header>
   );
@@ -86,13 +97,21 @@ interface HealthProps {
 
 function Health({ cluster, isCurrent }: HealthProps) {
   const { isWell, summary, findings, members, keys, revision, quotaBytes, certificates } = cluster;
-  // The rest of the summary repeats the findings.
-  const headline = summary.split(/(?<=\.) /, 1)[0]!;
+  // The rest of the summary repeats the findings. A period within parentheses does not end the sentence.
+  const headline = summary.split(/(?<=\.) (?![^(]*\))/, 1)[0]!;
   const bytes = Math.max(...members.map(({ dbInUseBytes = 0 }) => dbInUseBytes));
   const quota = quotaBytes === null ? "" : ` of ${byteSizeText(quotaBytes)}`;
   return (
     <>
-      <Verdict isCurrent={isCurrent} isWell={isWell} summary={headline} />
+      <Verdict
+        isCurrent={isCurrent}
+        isWell={isWell}
+        hasRisk={findings.length > 0}
+        summary={headline}
+      />
+      {isCurrent && cluster.canFailOver && (
+        <p>Either member can continue alone, because both can use the witness.</p>
+      )}
       {isCurrent && findings.length > 0 && (
         <Findings findings={findings} archive={cluster.archive?.address} headline={headline} />
       )}

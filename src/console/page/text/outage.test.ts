@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test";
-import { outageOf } from "./outage.ts";
+import { failoverRiskOf, outageOf } from "./outage.ts";
 
 const HEALTHY = {
   clusterId: "c",
@@ -24,6 +24,10 @@ test("a follower that only reaches its leader reports no outage", () => {
 test.each([
   [{ hasLeader: false, connectedVoters: 1, alarms: ["NOSPACE"] }, /as seen from m1.*lost quorum/],
   [{ hasLeader: false, connectedVoters: 1, witness: { holder: "b2" } }, /waiting for member b2/],
+  [
+    { hasLeader: false, connectedVoters: 1, witness: { holder: "b2", holderName: "m2" } },
+    /waiting for m2/,
+  ],
   [{ hasLeader: false, connectedVoters: 2 }, /m1 has no leader/],
   [{ isCutOff: true, connectedVoters: 1 }, /m1 cannot reach the leader/],
   [{ alarms: ["NOSPACE", "CORRUPT"] }, /corruption/],
@@ -44,8 +48,9 @@ test("a lost quorum names the other members and the recovery", () => {
 
 test.each([
   ["failed", /nor the witness.*Fix the witness.*lose its writes\.$/],
-  ["waiting", /has not taken over.*If this lasts.*lose its writes\.$/],
-  ["ready", /has not taken over.*If this lasts.*lose its writes\.$/],
+  ["waiting", /has not taken over.*put it back.*lose its writes\.$/],
+  ["ready", /is taking over.*a few seconds.*other voter\.$/],
+  ["held", /is taking over/],
   ["inactive", /lost quorum.*recover-quorum/],
 ])("a lost quorum with a witness that is %s names its own remedy", (state, expected) => {
   const alone = { hasLeader: false, voters: 2, connectedVoters: 1, witness: { state } };
@@ -59,4 +64,15 @@ test.each([
   [{ isLearner: true }, undefined],
 ])("%j allows deletions: %p", (state, expected) => {
   expect(outageOf({ ...HEALTHY, ...state }).allowsDeletions).toBe(expected);
+});
+
+test.each([
+  [undefined, /^null$/],
+  [{ state: "ready" }, /^null$/],
+  [{ state: "inactive" }, /^null$/],
+  [{ state: "waiting" }, /^The witness is not ready/],
+  [{ state: "held", holder: "b2" }, /^Only member b2 .*holds the witness\.$/],
+  [{ state: "failed", holder: "b2", holderName: "m2" }, /^Only m2 .*would not succeed/],
+])("the risk of the witness %j is %p", (witness, expected) => {
+  expect(`${failoverRiskOf({ ...HEALTHY, witness })}`).toMatch(expected);
 });

@@ -8,6 +8,8 @@ export interface Outage {
   readonly allowsDeletions?: boolean;
 }
 
+const RECOVER_QUORUM = "cairn util recover-quorum --data-dir DIR";
+
 /** `name` is undefined if the member has not responded since the page was loaded. */
 export function unreachableOutage(name: string | undefined): Outage {
   return {
@@ -31,23 +33,35 @@ export function outageOf(status: MemberStatus): Outage | null {
   }
   const holder = status.witness?.holder ?? status.memberId;
   if (!status.hasLeader && connectedVoters < quorum && holder !== status.memberId) {
+    const other = status.witness?.holderName ?? `member ${holder}`;
     return {
-      consequence: `Writes are rejected: ${name} is waiting for member ${holder}.`,
+      consequence: `Writes are rejected: ${name} is waiting for ${other}.`,
       cause:
         "That member has continued alone and holds the witness. It may be down, or it may still be " +
-        "working behind a network partition. Start it if it is down.",
+        "working behind a network partition. Start it, or fix the network. If it is permanently lost, " +
+        `and only then, run this on the machine of ${name}, which gives up the writes that ${other} ` +
+        `has acknowledged alone: ${RECOVER_QUORUM}`,
     };
   }
   const witnessState = status.witness?.state ?? "inactive";
   if (!status.hasLeader && connectedVoters < quorum && witnessState !== "inactive") {
     // A recovery is not suggested, because the other voter may have acknowledged writes alone.
+    if (witnessState === "ready" || witnessState === "held") {
+      return {
+        consequence: `Writes are paused: ${name} is taking over with the witness.`,
+        cause: "They should resume in a few seconds. If they do not, start the other voter.",
+      };
+    }
     const isFailed = witnessState === "failed";
+    const action = isFailed
+      ? "Fix the witness, or start"
+      : "If the witness's location was unmounted or moved, put it back. Otherwise, start";
     return {
       consequence: isFailed
         ? `Writes are rejected: ${name} can reach neither the other voter nor the witness.`
         : `Writes are rejected: ${name} cannot reach the other voter, and has not taken over.`,
       cause:
-        `${isFailed ? "Fix the witness, or start" : "If this lasts, start"} the other voter. It may have ` +
+        `${action} the other voter. It may have ` +
         `continued alone, and forcing ${name} to continue would then lose its writes.`,
     };
   }
@@ -59,7 +73,7 @@ export function outageOf(status: MemberStatus): Outage | null {
         `${name} can reach ${connected}, including itself, but a write needs ${quorum}. The others ` +
         "may be down, or they may still be working behind a network partition. Start those that are down" +
         `${names.length > 0 ? ` (the other members are ${names.join(", ")})` : ""}. If they are permanently ` +
-        "lost, and only then, run this on the machine of a survivor: cairn util recover-quorum --data-dir DIR",
+        `lost, and only then, run this on the machine of a survivor: ${RECOVER_QUORUM}`,
     };
   }
   if (!status.hasLeader) {
@@ -125,4 +139,17 @@ export function outageOf(status: MemberStatus): Outage | null {
     };
   }
   return null;
+}
+
+/** Returns why one of two voters could not continue without the other, or null if the member knows no reason. */
+export function failoverRiskOf({ witness }: MemberStatus): string | null {
+  if (witness === undefined || witness.state === "ready" || witness.state === "inactive")
+    return null;
+  const holder = witness.holder && (witness.holderName ?? `member ${witness.holder}`);
+  return [
+    holder && `Only ${holder} can continue alone, because it holds the witness.`,
+    witness.state !== "held" && "The witness is not ready, so a failover would not succeed.",
+  ]
+    .filter(Boolean)
+    .join(" ");
 }
