@@ -1,12 +1,11 @@
 /** Answers questions about many keys from the index, without reading records. */
 import { budget, type Steps } from "../base/budget.ts";
 import { equalBytes, prefixRangeEnd } from "../base/bytes.ts";
+import { SAMPLED_KEYS } from "../base/sampled-keys.ts";
 import { MemorySearch } from "./key-index/index.ts";
 import type { StoreCore } from "./store-core.ts";
 import { StoreView } from "./store-view.ts";
 
-/** Number of keys from which the size of a range is estimated. */
-const SAMPLED_KEYS = 100;
 /** Share by which the number of keys may differ before the latest keys no longer stand for older ones. */
 const COUNT_DRIFT_MAX = 0.1;
 

@@ -12,6 +12,7 @@ test.each([
   ["a new base", true, () => ({ bases: 9 })],
   ["a loss", true, () => ({ missing: "a part is missing" })],
   ["retention", true, ({ moments }) => ({ moments: { ...moments, oldest: moments.newest } })],
+  ["a corrupt object", true, () => ({})],
   ["a minute", true, () => ({}), 60_000],
   ["no change", false, () => ({})],
 ])("after %s, a large archive is listed again: %p", async (...row) => {
@@ -48,6 +49,8 @@ test.each([
     ...survey,
     ...changeOf(survey),
   });
+  const corrupt = new Set(row[0] === "a corrupt object" ? ["log/1"] : []);
+  using _notes = spyOn(archives, "listCorrupt").mockResolvedValue(corrupt);
   await log.advance(passedMs);
   expect(await ranges()).toEqual(isListed ? [[1, 2]] : INTACT);
   expect(archive.requestAudit).toHaveBeenCalledTimes(row[0] === "a loss" ? 1 : 0);

@@ -4,6 +4,7 @@ import { expect, test } from "bun:test";
 import {
   globSync,
   mkdtempDisposableSync,
+  readFileSync,
   renameSync,
   rmSync,
   statSync,
@@ -105,6 +106,33 @@ describeInBrowser("the console with a failing archive", (browser) => {
     },
     180_000,
   );
+
+  test("an object that verify has found corrupt ends the range", async () => {
+    await using archived = await startArchived(1, "--archive-sync");
+    const { cluster, directory, objects } = archived;
+    const [{ endpoint }] = cluster.members;
+    const put = () => send(endpoint, "PUT", "/kv/a", "1");
+    const lastNumber = (folder) => Number(objects(`${folder}/*`).at(-1)?.slice(-16));
+    // The object must follow some history, and must not be merged before it is verified.
+    await until(async () => (await put()) && lastNumber("log") - lastNumber("merged") === 2);
+    const name = objects("log/*").at(-1);
+    await put();
+    await using tab = await openTab(browser(), `http://${endpoint}`);
+    await tab.open("/archive");
+    await tab.see("can restore any point in time");
+    const bytes = readFileSync(name);
+    bytes[bytes.length >> 1] ^= 0xff;
+    writeFileSync(name, bytes);
+    await run("archive", "verify", `file://${directory}`);
+    await until(async () => {
+      const { timelines } = await (await fetch(`http://${endpoint}/archive`)).json();
+      return timelines.at(-1).ranges[0].to !== null;
+    });
+    await tab.open("/archive");
+    await tab.see("Other times cannot be restored");
+    expect(await tab.page.innerText("main")).not.toContain("can restore any point in time");
+    await tab.checkView("archive-corrupt");
+  }, 180_000);
 
   test("a loss that a follower's page finds makes the leader write a new base", async () => {
     await using archived = await startArchived(3);

@@ -84,6 +84,10 @@ describeInBrowser("the console's status", (browser) => {
       await see("the member is starting");
     }
     await tab.checkView("restarted-no-quorum");
+    await tab.follow("Archive");
+    await see("cairn util restore --from URL");
+    await tab.checkView("restarted-archive");
+    await tab.follow("Overview");
     cluster.restart(m2);
     await see("Recent activity");
     await page.locator(".outage").waitFor({ state: "detached" });

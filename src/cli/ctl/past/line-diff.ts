@@ -3,6 +3,7 @@ import { lineDifference } from "../../../base/line-difference.ts";
 
 /** Lines of context around a change. */
 const CONTEXT = 3;
+const GIVEN_UP = "... (too many changes to match the lines, so equal ones may be marked too)";
 const MARKS = { same: " ", removed: "-", added: "+" };
 
 /**
@@ -10,7 +11,9 @@ const MARKS = { same: " ", removed: "-", added: "+" };
  * line `...`.
  */
 export function lineDiff(before: readonly string[], after: readonly string[]): string[] {
-  return withoutDistant(lineDifference(before, after).map(({ kind, text }) => MARKS[kind] + text));
+  const { lines, hasGivenUp } = lineDifference(before, after);
+  const shown = withoutDistant(lines.map(({ kind, text }) => MARKS[kind] + text));
+  return hasGivenUp ? [...shown, GIVEN_UP] : shown;
 }
 
 function withoutDistant(marked: readonly string[]): string[] {

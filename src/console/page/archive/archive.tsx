@@ -1,5 +1,6 @@
 /** Shows earlier states, and how to restore them. */
 import { Findings } from "../overview/findings.tsx";
+import { Command } from "../parts/command.tsx";
 import { Shown } from "../parts/states.tsx";
 import { ARCHIVE_EVERY_MS, readArchive } from "../state/archive.ts";
 import { type Cluster, useCluster } from "../state/cluster.ts";
@@ -33,7 +34,9 @@ export function Archive() {
 
 function WholeCluster() {
   const loaded = useCluster();
-  const isCurrent = useConnection().state === "connected" && loaded.freshness.state === "current";
+  const { state, status } = useConnection();
+  const isCurrent = state === "connected" && loaded.freshness.state === "current";
+  if (state === "connected" && status?.isCatchingUp) return <WithoutCluster name={status.name} />;
   return (
     <Shown of={loaded} name="the archive">
       {(cluster) => (
@@ -48,6 +51,26 @@ function WholeCluster() {
         </>
       )}
     </Shown>
+  );
+}
+
+/** A member that is starting cannot verify that its caller is root, so it does not reveal its archive. */
+function WithoutCluster({ name }: { readonly name: string }) {
+  return (
+    <>
+      <p>
+        {name} shows its archive once it has caught up with a quorum. These commands work without
+        the cluster. Replace <code>URL</code> with the value of the members' <code>--archive</code>.
+      </p>
+      <Command
+        purpose="This command lists the times that can be restored:"
+        text="cairn archive list URL"
+      />
+      <Command
+        purpose="This command restores the latest state into a new directory:"
+        text="cairn util restore --from URL --data-dir restored"
+      />
+    </>
   );
 }
 

@@ -32,6 +32,7 @@ export function Copy({ archive: { address, timelines }, isWell, archivedRevision
   }
   const { ranges, newest, bytes } = timeline;
   const oldest = ranges[0]!.from;
+  const hasGap = ranges.some(({ to }) => to !== null);
   const latest = { ...newest, revision: Math.max(newest.revision, archivedRevision) };
   const rangeText = ({ from, to }: Range) => {
     const { time, revision } = to ?? newest;
@@ -43,10 +44,11 @@ export function Copy({ archive: { address, timelines }, isWell, archivedRevision
   return (
     <>
       <p>
-        <code>{address}</code> {isWell ? "can restore any point in time" : "has backups only"}{" "}
+        <code>{address}</code>{" "}
+        {isWell && !hasGap ? "can restore any point in time" : "has backups only"}{" "}
         {ranges.map(rangeText).join(", and ")}. It uses {byteSizeText(bytes)}.
       </p>
-      {ranges.some(({ to }) => to !== null) && (
+      {hasGap && (
         <p class="caution">
           <strong>Other times cannot be restored,</strong> because objects of the archive are
           missing or corrupt.

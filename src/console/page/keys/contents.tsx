@@ -1,5 +1,4 @@
 /** Lists the children of a prefix with their number of keys and their size. */
-import { byteSizeText } from "../../../base/byte-size.ts";
 import { KeyLink } from "../parts/key-link.tsx";
 import { Filter, List, PagedList } from "../parts/paged-list.tsx";
 import { permissionText, Reach } from "../parts/reach.tsx";
@@ -13,6 +12,7 @@ import { useConnection } from "../state/status.ts";
 import { isOnlyPage } from "../state/use-pages.ts";
 import { countOf, countText } from "../text/format.ts";
 import { SeparatorChoice } from "./separator-choice.tsx";
+import { EstimateNote, sizeText } from "./tree-size.tsx";
 import { useTree } from "./use-tree.ts";
 
 export function Contents({ prefix }: { readonly prefix: KeyName }) {
@@ -83,7 +83,8 @@ interface RowsProps {
   readonly isAll: boolean;
 }
 
-function Rows({ prefix, page: { entries, total, bytes, revision }, isAll }: RowsProps) {
+function Rows({ prefix, page, isAll }: RowsProps) {
+  const { entries, total, bytes, revision, isEstimate } = page;
   const hasSizes = revision !== undefined;
   const columns: Column<TreeEntry>[] = [
     {
@@ -100,11 +101,12 @@ function Rows({ prefix, page: { entries, total, bytes, revision }, isAll }: Rows
       <div class="bar">
         <p>
           {countOf(total, "key")}
-          {hasSizes && isAll && `, ${byteSizeText(bytes)}`}
+          {hasSizes && isAll && `, ${sizeText(page)}`}
         </p>
         <SeparatorChoice />
       </div>
       <Table rows={entries} columns={columns} empty="" />
+      {hasSizes && isEstimate && <EstimateNote />}
     </>
   );
 }
@@ -117,7 +119,7 @@ const KEYS_COLUMN: Column<TreeEntry> = {
 
 function sizeColumns(sum: number): Column<TreeEntry>[] {
   return [
-    { name: "Size", isNumber: true, cell: ({ bytes = 0 }) => byteSizeText(bytes) },
+    { name: "Size", isNumber: true, cell: sizeText },
     {
       name: "Share",
       isWide: true,

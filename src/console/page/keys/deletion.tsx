@@ -1,16 +1,19 @@
 /** Shows what a deletion removes. Deleted keys can be restored while the history lasts. */
-import { byteSizeText } from "../../../base/byte-size.ts";
+import { Command } from "../parts/command.tsx";
 import { keyAddress, NameText, prefixAddress } from "../parts/key-link.tsx";
 import { WriteDialog } from "../parts/write-dialog.tsx";
 import { goTo } from "../state/address.ts";
+import { deleteCommand, undeleteCommand } from "../state/commands.ts";
 import type { KeyName } from "../state/key-name.ts";
 import { readTree } from "../state/keys.ts";
 import { isLockKey, locksBelow } from "../state/locks.ts";
+import { KEYS_MAX } from "../state/past.ts";
 import { useSeparators } from "../state/separators.ts";
 import { deleteKey, deletePrefix } from "../state/writes.ts";
 import { countOf, countText, expiryText } from "../text/format.ts";
 import { FoldedText } from "./folded-text.tsx";
 import { Hidden } from "./secret.tsx";
+import { EstimateNote, sizeText } from "./tree-size.tsx";
 import { isSecret, readValue } from "./value-of.ts";
 
 const SHOWN_MAX = 10;
@@ -70,18 +73,25 @@ export function PrefixDeletion({ name: prefix, onClose }: DeletionProps) {
       action="Delete"
       isDeletion
       read={read}
+      afterConflict={
+        <Command
+          purpose="If the keys keep changing, this command deletes them regardless of their current state:"
+          text={deleteCommand(prefix)}
+        />
+      }
       write={async ({ revision }) =>
         goTo(prefixAddress(prefix, { revision: `${await deletePrefix(prefix, revision)}` }))
       }
       onClose={onClose}
     >
-      {({ total, entries, next, bytes, revision, locks }) => (
+      {({ total, entries, next, bytes, isEstimate, revision, locks }) => (
         <>
           <p>
             <strong>{countOf(total, "key")}</strong>
-            {next === undefined && `, ${byteSizeText(bytes)}`}, under <NameText name={prefix} /> at
-            revision {countText(revision)}
+            {next === undefined && `, ${sizeText({ bytes, isEstimate })}`}, under{" "}
+            <NameText name={prefix} /> at revision {countText(revision)}
           </p>
+          {next === undefined && isEstimate && <EstimateNote />}
           <ul>
             {entries.slice(0, SHOWN_MAX).map(({ name, isPrefix, count }) => (
               <li key={name}>
@@ -97,7 +107,14 @@ export function PrefixDeletion({ name: prefix, onClose }: DeletionProps) {
               {locks.length > 1 && " and of other locks"}. {LOCK_EFFECT}
             </p>
           )}
-          <p class="note">{locks.length > 0 ? WAY_BACK_BESIDE_LOCKS : WAY_BACK}</p>
+          {total > KEYS_MAX ? (
+            <Command
+              purpose={`This page cannot restore more than ${countOf(KEYS_MAX, "key")}. Until the history is compacted, this command can:`}
+              text={undeleteCommand(prefix, revision)}
+            />
+          ) : (
+            <p class="note">{locks.length > 0 ? WAY_BACK_BESIDE_LOCKS : WAY_BACK}</p>
+          )}
         </>
       )}
     </WriteDialog>

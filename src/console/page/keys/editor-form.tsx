@@ -80,7 +80,7 @@ export function EditorForm({ name, initial, back }: EditorFormProps) {
   const may = useMay();
   const key = name ?? nameOfInput(draft.name);
   const maySave =
-    name === null ? may("create", nameOfInput(draft.initialName), true) : may("write", name);
+    may("write", key) || (name === null && may("create", nameOfInput(draft.initialName), true));
 
   const field = (own: string) => form.current!.elements.namedItem(own) as HTMLInputElement | null;
   const update = (next: Draft) => {

@@ -53,10 +53,12 @@ function KeyDetails({ name, fields }: KeyViewProps) {
   const asked = { revision, form, isWhole: whole !== undefined };
   const read = (signal: AbortSignal) => readValue(name, asked, signal);
   const value = useData(JSON.stringify(asked), read, revision ? 0 : EVERY_MS, useWrites());
-  const { data, problem, isWaiting } = value;
+  const { data, previous, problem, isWaiting } = value;
+  // The tabs stay while another format is loaded, so that they keep the focus.
+  const formats = data ?? previous;
   const editor = keyAddress(name, { edit: "" });
   return (
-    <article class={isWaiting ? "stale" : ""}>
+    <article>
       <Breadcrumb name={name} />
       {edit !== undefined && <ReadOnlyNote />}
       {findDraft(draftId(name)) !== undefined && (
@@ -73,10 +75,10 @@ function KeyDetails({ name, fields }: KeyViewProps) {
         <FreshnessNote of={value} />
       )}
       {problem?.isCompacted && <ArchivedKey name={name} revision={Number(revision)} />}
-      {data === undefined && problem === undefined && <Waiting for="the value" />}
+      {isWaiting && <Waiting for="the value" />}
       {data !== undefined && <Facts value={data} isPast={revision !== undefined} name={name} />}
       <div class="bar">
-        {data !== undefined && <Forms name={name} fields={fields} value={data} />}
+        {formats !== undefined && <Forms name={name} fields={fields} value={formats} />}
         <KeyActions name={name} value={data} fields={fields} />
       </div>
       {data !== undefined && (
@@ -173,7 +175,7 @@ function Comparison({ name, before, after }: ComparisonProps) {
           The value changed from {countOf(before.bytes, "byte")} to {countOf(after.bytes, "byte")}.
         </p>
       )}
-      <Changes before={withoutRevision(before)} after={withoutRevision(after)} />
+      <Changes before={withoutRevision(before)} after={withoutRevision(after)} keepsFormat />
     </>
   );
 }

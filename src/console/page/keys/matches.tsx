@@ -34,9 +34,6 @@ export function Matches({ search, selected }: MatchesProps) {
   // A search in values reads every value, so it shows its age instead of being repeated.
   const everyMs = part === "value" ? 0 : EVERY_MS;
   const names = usePages(path, read, { everyMs, version: useWrites(), field: "matches" });
-  // A search in values may take long, so the previous matches must not pass for its result.
-  const shown =
-    names.isWaiting && part === "value" ? { ...names, data: undefined, problem: undefined } : names;
   const readsAll = useMay()("read");
   return (
     <section
@@ -47,10 +44,10 @@ export function Matches({ search, selected }: MatchesProps) {
     >
       <SearchOptions search={search} />
       {!readsAll && <p class="note">Only the keys that you may read are searched.</p>}
-      {everyMs === 0 && shown.data !== undefined && (
-        <p class="note">Searched on {exactTime(new Date(names.loadedMs!))}.</p>
+      {everyMs === 0 && names.loadedMs !== undefined && (
+        <p class="note">Searched on {exactTime(new Date(names.loadedMs))}.</p>
       )}
-      <PagedList of={shown} noun="match">
+      <PagedList of={names} noun="match">
         {({ found }) =>
           found.length === 0 ? (
             <p class="empty">

@@ -20,14 +20,13 @@ interface PastProps {
 }
 
 export function Past({ prefix, revision }: PastProps) {
-  const read = (signal: AbortSignal) =>
-    changesSince(prefix, revision, signal).then((changes) => ({ revision, changes }));
+  const read = (signal: AbortSignal) => changesSince(prefix, revision, signal);
   const past = useData(`${revision}`, read, 0, useWrites());
   const find = useAddress().fields.changes;
   if (past.problem?.isCompacted) return <Compacted prefix={prefix} at={revision} />;
   return (
     <Shown of={past} name="the changes">
-      {({ revision, changes }) => (
+      {(changes) => (
         <>
           <p>
             {changes.length === 0

@@ -5,6 +5,7 @@ import { useElementEffect } from "../parts/element-effect.ts";
 import { Icon } from "../parts/icon.tsx";
 import { keyAddress, NameText, prefixAddress } from "../parts/key-link.tsx";
 import { positionText } from "../parts/paged-list.tsx";
+import { Waiting } from "../parts/states.tsx";
 import { goTo } from "../state/address.ts";
 import { childOf, type KeyName } from "../state/key-name.ts";
 import type { TreeEntry } from "../state/keys.ts";
@@ -44,7 +45,7 @@ function Branch(props: BranchProps) {
       </div>
     );
   }
-  if (data === undefined) return <p class="waiting">Loading keys …</p>;
+  if (data === undefined) return <Waiting for="keys" isInTree />;
   const { entries } = data;
   const { previousLabel, showPrevious, showNext } = position;
   const step = (label: string, show: (() => void) | null) =>

@@ -50,7 +50,9 @@ export function Space({ space, growthSeconds = 0, unattributedBytes, pageRows }:
         pageRows={pageRows}
       />
       {space.length > 0 && unattributedBytes > 0 && (
-        <p class="note">Another {byteSizeText(unattributedBytes)} is not attributed to a prefix.</p>
+        <p class="note">
+          About {byteSizeText(unattributedBytes)} more is not attributed to a prefix.
+        </p>
       )}
     </>
   );

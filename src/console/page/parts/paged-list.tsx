@@ -94,7 +94,9 @@ export function PagedList<Data>({ of: pages, noun, children }: PagedListProps<Da
       <Shown of={pages} name={`the ${pluralOf(noun)}`}>
         {size === 0 && showPrevious !== null ? emptied : children}
       </Shown>
-      <Pager position={pages.position} noun={noun} />
+      {(pages.data !== undefined || !pages.isWaiting) && (
+        <Pager position={pages.position} noun={noun} />
+      )}
     </>
   );
 }

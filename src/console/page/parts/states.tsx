@@ -6,10 +6,16 @@ import { useConnection, useOutage } from "../state/status.ts";
 import type { Loaded } from "../state/use-data.ts";
 import { exactTime } from "../text/format.ts";
 
-/** Appears only after a moment, so that quick answers do not flicker. */
-export function Waiting({ for: what }: { readonly for: string }) {
+/** Appears only after a moment, so that quick answers do not flicker. A tree may have no elements with another role. */
+export function Waiting({
+  for: what,
+  isInTree,
+}: {
+  readonly for: string;
+  readonly isInTree?: boolean;
+}) {
   return (
-    <p class="waiting" role="status">
+    <p class="waiting" role={isInTree ? undefined : "status"}>
       Loading {what} …
     </p>
   );
@@ -72,12 +78,12 @@ export function Shown<Data>({
   readonly name: string;
   readonly children: (data: Data) => Child;
 }) {
-  const { data, problem } = loaded;
+  const { data, isWaiting } = loaded;
   return (
     <>
       <FreshnessNote of={loaded} />
       {data !== undefined && children(data)}
-      {data === undefined && problem === undefined && <Waiting for={name} />}
+      {isWaiting && <Waiting for={name} />}
     </>
   );
 }

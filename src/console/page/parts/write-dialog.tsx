@@ -13,6 +13,8 @@ interface WriteDialogProps<Snapshot> {
   readonly read: () => Promise<Snapshot>;
   /** Writes on the condition that the snapshot still holds, and otherwise throws a conflict. */
   readonly write: (snapshot: Snapshot) => Promise<void>;
+  /** Advice that is shown after a conflict. */
+  readonly afterConflict?: Child;
   readonly onClose: () => void;
   readonly children: (snapshot: Snapshot) => Child;
 }
@@ -24,6 +26,7 @@ export function WriteDialog<Snapshot>({
   isDeletion,
   read,
   write,
+  afterConflict,
   onClose,
   children,
 }: WriteDialogProps<Snapshot>) {
@@ -53,6 +56,7 @@ export function WriteDialog<Snapshot>({
       {reading.isBusy && <Waiting for="the current state" />}
       <OutageNote isDeletion={isDeletion} />
       {problem !== "" && <ProblemNote text={problem} />}
+      {isOutdated && afterConflict}
       <div class="actions">
         {(isOutdated || reading.problem !== "") && (
           <button type="button" onClick={() => reading.run()}>

@@ -9,11 +9,10 @@ const modules = Promise.all([
   import("./session.ts"),
   import("./status.ts"),
 ]);
-const [{ pastCommand, runnable, undeleteCommand }, sessions, statuses] = await modules.finally(
-  () => {
+const [{ deleteCommand, pastCommand, runnable, undeleteCommand }, sessions, statuses] =
+  await modules.finally(() => {
     delete globalThis.location;
-  },
-);
+  });
 
 test.each([
   ["a/b", "a/b"],
@@ -31,11 +30,12 @@ test.each([
 });
 
 test("a key with a leading dash is not taken for a flag", () => {
+  expect(deleteCommand("--yes")).toBe("cairn ctl del --prefix -- $'--yes'");
   expect(pastCommand("", "--yes", 7)).toBe("cairn ctl get --at 7 -- $'--yes'");
   expect(undeleteCommand("--yes", 7)).toBe("cairn ctl undelete --at 7 --prefix -- $'--yes'");
 });
 
-const endpoint = "http://[::1]:2379";
+const endpoint = "http://[fd00::1]:2379";
 
 test.each([
   ["cairn ctl get a", { endpoint }, `ETCDCTL_ENDPOINTS='${endpoint}' `],
@@ -44,11 +44,20 @@ test.each([
     { endpoint, isRoot: true },
     `ETCDCTL_ENDPOINTS='${endpoint}' ETCDCTL_USER='a b' `,
   ],
-  ["cairn ctl get a", undefined, ""],
+  // These tests load the page below a path.
+  ["cairn ctl get a", undefined, "ETCDCTL_ENDPOINTS=URLS "],
+  ["cairn ctl get a", { endpoint: "http://localhost:2379" }, "ETCDCTL_ENDPOINTS=URLS "],
+  ["cairn ctl get a", { endpoint: "https://[::1]:2379" }, "ETCDCTL_ENDPOINTS=URLS "],
+  ["cairn ctl get a--endpoints", { endpoint }, `ETCDCTL_ENDPOINTS='${endpoint}' `],
+  [
+    String.raw`cairn ctl get 'a'\'' --endpoints b'`,
+    { endpoint },
+    `ETCDCTL_ENDPOINTS='${endpoint}' `,
+  ],
   ["cairn ctl get a --endpoints=other", { endpoint }, ""],
   ["cairn archive list a", { endpoint }, ""],
 ])("%s with the status %j begins with %j", (command, status, variables) => {
   using _status = spyOn(statuses, "connection").mockReturnValue({ status });
   using _session = spyOn(sessions, "session").mockReturnValue({ login: { user: "a b" } });
-  expect(runnable(command)).toBe(variables + command);
+  expect(runnable(command)).toBe((variables && `ETCDCTL_DISCOVERY_SRV= ${variables}`) + command);
 });

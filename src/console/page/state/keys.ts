@@ -5,6 +5,7 @@ import type {
   JsonBytes,
   TreePage as TreeAnswer,
 } from "../../../api/answers/index.ts";
+import { SAMPLED_KEYS } from "../../../base/sampled-keys.ts";
 import { countText } from "../text/format.ts";
 import { type KeyName, nameOfJson, queryField } from "./key-name.ts";
 import { GONE, getJson, Problem } from "./requests.ts";
@@ -23,6 +24,8 @@ export interface TreeEntry extends Omit<AnsweredEntry, "name" | "count"> {
   readonly count?: number;
   /** True if it stands for the keys below it. */
   readonly isPrefix: boolean;
+  /** True if its size was extrapolated from a sample. */
+  readonly isEstimate?: boolean;
 }
 
 /** A page of the children of a prefix. Its size and total count keys. */
@@ -31,6 +34,7 @@ export interface TreePage extends Page {
   readonly total: number;
   /** Size of the keys on this page. */
   readonly bytes: number;
+  readonly isEstimate: boolean;
   /** Revision that is shown; undefined unless the user may read all keys below the prefix. */
   readonly revision: number | undefined;
 }
@@ -48,7 +52,8 @@ export async function readTree(
   const entries = page.entries.map(({ name: given, ...entry }) => {
     const name = nameOfJson(given);
     const { isKey, count } = entry;
-    return { ...entry, name, isPrefix: !isKey || (separators.includes(name.at(-1)!) && count > 1) };
+    const isPrefix = !isKey || (separators.includes(name.at(-1)!) && count > 1);
+    return { ...entry, name, isPrefix, isEstimate: count > SAMPLED_KEYS };
   });
   return {
     entries,
@@ -56,6 +61,7 @@ export async function readTree(
     total: page.count,
     size: entries.reduce((sum, { count }) => sum + count, 0),
     bytes: entries.reduce((sum, { bytes = 0 }) => sum + bytes, 0),
+    isEstimate: entries.some(({ isEstimate }) => isEstimate),
     next: cursorIn(page.next, "after"),
   };
 }

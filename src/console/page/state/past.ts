@@ -14,7 +14,8 @@ export interface ChangeSince {
   readonly now: Seen | null;
 }
 
-const KEYS_MAX = 20_000;
+/** Maximum number of keys that the page compares and restores at once. */
+export const KEYS_MAX = 20_000;
 
 /** Returns the newest revision at a time, such as "10m" ago. */
 export async function revisionAt(

@@ -4,7 +4,7 @@ import type { Fields } from "./address.ts";
 import { type KeyName, nameOfJson } from "./key-name.ts";
 import { covers, overlaps, spanOfName } from "./key-ranges.ts";
 import { useSession } from "./session.ts";
-import { useConnection } from "./status.ts";
+import { connection, useConnection } from "./status.ts";
 
 /**
  * "read" and "write" concern all keys of a range, while "browse" and "create" concern any of them. "change" needs both
@@ -16,7 +16,9 @@ type Action = "browse" | "read" | "create" | "write" | "change" | "administer" |
 export type May = (action: Action, name?: KeyName, isPrefix?: boolean) => boolean;
 
 export function isReadOnly(): boolean {
-  return document.documentElement.dataset.console !== "write";
+  // The member may have restarted with another mode since it served the page.
+  const latest = connection().status?.isConsoleWritable;
+  return !(latest ?? document.documentElement.dataset.console === "write");
 }
 
 export function useMay(): May {

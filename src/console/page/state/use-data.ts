@@ -9,8 +9,10 @@ export type Freshness =
   | { readonly state: "behind" | "interrupted" | "ended"; readonly reason: string };
 
 export interface Loaded<Data> {
-  /** Latest data. While others are loaded, the previous ones stay. */
+  /** Latest data of the current name. */
   readonly data: Data | undefined;
+  /** Data of the previous name, until the first request for the current one has ended. */
+  readonly previous: Data | undefined;
   /** Time at which the data arrived. */
   readonly loadedMs: number | undefined;
   readonly problem: Problem | undefined;
@@ -81,10 +83,12 @@ export function useData<Data>(
       clearTimeout(timer);
     };
   }, [name, version, isOpen, everyMs, isSerializable]);
-  const { data, loadedMs, problem, isOverdue } = state;
-  const unfailed: Freshness = isOverdue
+  const isWaiting = state.of !== name;
+  const { data, loadedMs, problem }: State<Data> = isWaiting ? {} : state;
+  const unfailed: Freshness = state.isOverdue
     ? { state: "behind", reason: "The member is taking long to respond." }
     : { state: "current" };
   const freshness = problem === undefined ? unfailed : freshnessAfter(problem);
-  return { data, loadedMs, problem, freshness, isWaiting: state.of !== name };
+  const previous = isWaiting ? state.data : undefined;
+  return { data, previous, loadedMs, problem, freshness, isWaiting };
 }

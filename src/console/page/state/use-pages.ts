@@ -65,10 +65,15 @@ export function usePages<Data extends Page>(
   const [fields, setFields] = useFields(field === undefined);
   const wanted = PLACE.exec(fields[field ?? name] ?? "");
   const cursor = wanted?.[2];
-  const read = async (signal: AbortSignal) => ({ page: await load(cursor, signal), place: wanted });
+  const read = async (signal: AbortSignal) => ({
+    page: await load(cursor, signal),
+    place: wanted,
+    name,
+  });
   const loaded = useData(`${name} ${cursor}`, read, everyMs, version);
-  // The position belongs to the page that is shown, even while another one is loaded.
-  const { page, place = wanted } = loaded.data ?? {};
+  // A page and its position stay while another page of the same list is loaded.
+  const shown = loaded.previous?.name === name ? loaded.previous : loaded.data;
+  const { page, place = wanted } = shown ?? {};
   const { size = 0, total, next } = page ?? {};
   const skipped = Number(place?.[1] ?? 0);
   const show = (place: string | undefined) =>
@@ -87,5 +92,5 @@ export function usePages<Data extends Page>(
     showPrevious: place === null ? null : () => show(previousPlaces.get(own)),
     showNext: next === undefined ? null : showNext,
   };
-  return { ...loaded, data: page, position };
+  return { ...loaded, data: page, previous: undefined, position };
 }

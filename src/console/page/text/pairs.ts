@@ -1,5 +1,5 @@
 /** Pairs changed lines, and leaves out long equal parts. */
-import { type Line, lineDifference } from "../../../base/line-difference.ts";
+import type { Line } from "../../../base/line-difference.ts";
 
 export type Pair =
   | { readonly before?: string; readonly after?: string; readonly isSame: boolean }
@@ -8,9 +8,8 @@ export type Pair =
 /** Equal lines that are shown around a change. */
 const AROUND = 3;
 
-export function pairsOf(before: string, after: string): Pair[] {
-  const lines = lineDifference(before.split("\n"), after.split("\n"));
-  const pairs: Pair[] = [];
+export function pairsOf(lines: readonly Line[]): Pair[] {
+  const parts: Pair[][] = [];
   for (let at = 0; at < lines.length;) {
     const length = lengthOfKind(
       lines,
@@ -18,11 +17,11 @@ export function pairsOf(before: string, after: string): Pair[] {
       ({ kind }) => (kind === "same") === (lines[at]!.kind === "same"),
     );
     const part = lines.slice(at, at + length);
-    if (lines[at]!.kind !== "same") pairs.push(...changed(part));
-    else pairs.push(...same(part, at === 0, at + length === lines.length));
+    if (lines[at]!.kind !== "same") parts.push(changed(part));
+    else parts.push(same(part, at === 0, at + length === lines.length));
     at += length;
   }
-  return pairs;
+  return parts.flat();
 }
 
 function lengthOfKind(lines: readonly Line[], from: number, is: (line: Line) => boolean): number {

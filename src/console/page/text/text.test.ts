@@ -1,18 +1,44 @@
 import { expect, test } from "bun:test";
+import { compare, piecesOf } from "./comparison.ts";
 import { blockEnds } from "./fold.ts";
 import { agoText, latencyText, rounded, spanText } from "./format.ts";
 import { hexTable } from "./hex.ts";
 import { withLineEndsOf } from "./line-ends.ts";
-import { pairsOf } from "./pairs.ts";
 import { visible, visibleName } from "./visible.ts";
 
 test("changed lines stand side by side, and long parts without changes are left out", () => {
   const text = (middle: string) => ["1", "2", "3", "4", "5", middle, "6"].join("\n");
-  expect(pairsOf(text("a"), text("b"))).toEqual([
+  expect(compare(text("a"), text("b")).pairs).toEqual([
     { left: 2 },
     ...["3", "4", "5"].map((line) => ({ before: line, after: line, isSame: true })),
     { before: "a", after: "b", isSame: false },
     { before: "6", after: "6", isSame: true },
+  ]);
+});
+
+test.each([
+  ['{"a":1}', '{"a":2}', false, ['  "a": 2']],
+  ['{"a":1}', '{"a":2}', true, ['{"a":2}']],
+  ['{"a":1}', '{"a": 1}', false, ['{"a": 1}']],
+  ['{"a":1}', '{"a":2', false, ['{"a":2']],
+  ["1", "2 ", false, ["2 "]],
+  ["", "[1]", false, ["[", "  1", "]"]],
+])("%j and %j are indented only if that shows their difference", (old, now, keeps, added) => {
+  const { pairs, isReformatted } = compare(old, now, keeps);
+  expect(pairs.filter(({ isSame }) => !isSame).map(({ after }) => after)).toEqual(added);
+  expect(isReformatted).toBe(added[0] !== now);
+});
+
+test("each change within a line is marked, and a long equal part is shortened", () => {
+  const line = (word) => `${word} ${"x".repeat(1000)} 🙂${word}`;
+  expect(piecesOf(line("old"), line("new")).map(({ kind, text }) => `${kind} ${text}`)).toEqual([
+    "removed old",
+    "added new",
+    `same  ${"x".repeat(39)}`,
+    "omitted  … 923 equal characters … ",
+    `same ${"x".repeat(38)} 🙂`,
+    "removed old",
+    "added new",
   ]);
 });
 
