@@ -11,7 +11,7 @@ import { MemberProcess } from "../../support/member-process.ts";
 import { repositoryDirectory } from "../../support/reference.ts";
 import { until } from "../../support/until.ts";
 
-const PACKED = join(repositoryDirectory, "test/support/fixtures/released/10cdd52/pair.tgz");
+const PACKED = join(repositoryDirectory, "test/support/fixtures/released/10cdd52/pair.tar.gz");
 const KEYS = ["before", "without-m2", "together", "without-m1"];
 
 /** Unpacks the pair. A mark names its location, so that it is not mistaken for a copy, and must name the new one. */

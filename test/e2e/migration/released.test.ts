@@ -22,7 +22,7 @@ const { describe, test } = long;
 const FIXTURES = join(repositoryDirectory, "test", "support", "fixtures", "released");
 const STORES = readdirSync(FIXTURES, { recursive: true })
   .map(String)
-  .filter((name) => name.endsWith(".tar.gz"))
+  .filter((name) => name.endsWith(".tar.gz") && !name.endsWith("/pair.tar.gz"))
   .map((name) => name.replace(".tar.gz", ""));
 /** The key that encrypted the newer objects of the archives. */
 const ARCHIVE_KEY = Buffer.from("a key for tests, 32 bytes long..").toString("base64");
