@@ -109,7 +109,7 @@ export function PrefixDeletion({ name: prefix, onClose }: DeletionProps) {
           )}
           {total > KEYS_MAX ? (
             <Command
-              purpose={`This page cannot restore more than ${countOf(KEYS_MAX, "key")}. Until the history is compacted, this command can:`}
+              purpose={`This page cannot restore more than ${countOf(KEYS_MAX, "key")}. Until the history is compacted, this command lists them, and restores them with --yes:`}
               text={undeleteCommand(prefix, revision)}
             />
           ) : (
