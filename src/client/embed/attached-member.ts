@@ -6,7 +6,7 @@ import { clock } from "./clock.ts";
 import { rememberStore } from "./directory-identity.ts";
 import { canSucceed } from "./handover.ts";
 import { MemberError } from "./member-error.ts";
-import { readLines, warningPrinter } from "./member-log.ts";
+import { readLines } from "./member-log.ts";
 import type { StartRequest, StoreMember } from "./open-store.ts";
 import { historyLine, OtherPrograms } from "./other-programs.ts";
 import { directoryGarbageLimiter } from "./program-garbage.ts";
@@ -27,6 +27,7 @@ export function attach(
   directory: string,
   path: string,
   request: StartRequest,
+  printWarning: (line: string) => void,
 ): Promise<AttachedMember | null> {
   const { historyMs, tool } = request;
   const own = greetingOf(request.backup);
@@ -35,7 +36,6 @@ export function attach(
       socket.write(tool ? `${CONTROL_LINES.tool}\n` : `${own}\n${historyLine(historyMs)}`),
     );
     socket.unref();
-    const printWarning = warningPrinter(request.report);
     const others = new OtherPrograms(socket, historyMs);
     let greeting = own;
     const onUrl = (url: string): void => {
