@@ -5,7 +5,7 @@ import { existsSync, mkdirSync, renameSync, rmSync, symlinkSync } from "node:fs"
 import { join } from "node:path";
 import { repositoryDirectory } from "./reference.ts";
 
-const SOURCES = ["src", "build", "package.json", "tsconfig.json", "bunfig.toml"];
+export const SOURCES = ["src", "build", "package.json", "tsconfig.json", "bunfig.toml"];
 const releases = join(repositoryDirectory, ".reference", "releases");
 
 /**
