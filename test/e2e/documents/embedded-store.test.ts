@@ -2,11 +2,14 @@
 import { afterEach, beforeEach, expect } from "bun:test";
 import { rmSync, writeFileSync } from "node:fs";
 import { startMember } from "../../../src/client/embed/index.ts";
+import { WAIT_MS } from "../../support/limits.ts";
 import { long } from "../../support/marks.ts";
+import { repositoryDirectory } from "../../support/reference.ts";
 import { freePort } from "../../support/reference-etcd.ts";
+import { runProgram } from "../../support/run-program.ts";
 import { until } from "../../support/until.ts";
 import { createProject, RUNTIME } from "../../support/user-project.ts";
-import { StoreSite } from "../client/store-site.ts";
+import { failureOf, StoreSite } from "../client/store-site.ts";
 import { blocksIn, commandBlocksOf } from "./command-blocks.ts";
 import { comparableOutput, isShownAs } from "./comparable-output.ts";
 import { RESTORE_VARIES } from "./page-steps.ts";
@@ -56,12 +59,34 @@ long.test("a directory is moved, and is replaced after its loss", async () => {
     await using kv = await site.open("store", { archive: "s3://bucket/backup" });
     await damageUsers(kv);
   }
-  for (const words of ["snapshot save", "--snapshot", " export "])
+  for (const words of ["snapshot save", "--snapshot", '"" keys.ndjson'])
     await expectShownOutput(GUIDE, words);
   await using cluster = await startMember();
-  await expectShownOutput(GUIDE, " import ", { "https://db.example:2379": cluster.url });
+  await expectShownOutput(GUIDE, " import keys", { "https://db.example:2379": cluster.url });
   rmSync(site.locate("store"), { recursive: true });
   await expectShownOutput(GUIDE, "--from");
+});
+
+long.test("a directory takes its archive back, and keeps the writes of both sides", async () => {
+  const archive = "s3://bucket/backup";
+  await site.write("store", { archive }, { both: "1" });
+  await site.write("store", { archive: "none" }, { both: "own", own: "unarchived" });
+  await site.write("laptop", { archive, archiveTakeover: true }, { both: "other", other: "2" });
+  expect(await failureOf(site.open("store", { archive }))).toMatch(/took over.*archive back/);
+  const script = blocksIn("sh", GUIDE).find((block) => block.includes("own.ndjson"));
+  const { code, stderr } = await runProgram({
+    cmd: ["sh", "-ec", script.replaceAll("node_modules/.bin", `${repositoryDirectory}/dist`)],
+    cwd: site.directory,
+    environment: {
+      ...site.bucket.environment,
+      ETCDCTL_COMMAND_TIMEOUT: "2m",
+      PATH: process.env.PATH,
+    },
+    limitMs: WAIT_MS,
+  });
+  expect(code, stderr).toBe(0);
+  expect(await site.write("store", { archive })).toBe("both=own,other=2,own=unarchived");
+  expect(await site.ctl(archive, "get own")).toContain("unarchived");
 });
 
 long.test("a shared bucket is backed up, goes back, grows and moves", async () => {
