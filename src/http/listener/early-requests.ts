@@ -5,7 +5,7 @@ const REQUEST_LINE = /^GET (\S+) HTTP\/1\./;
 const FROM_CONSOLE = /^x-requested-with: *console$/im;
 const SEARCHED_BYTES = 16 * 1024;
 
-/** Returns whether a target is the status, the metrics or a file of the console, none of which needs current access rules. */
+/** Returns whether a target is the status, the metrics or a file of the console. None needs current access rules. */
 export function isServedEarly(target: string): boolean {
   return SERVED.test(target);
 }
