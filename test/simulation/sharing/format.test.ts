@@ -111,6 +111,22 @@ for (const count of [0, 1]) {
 }
 
 test(
+  "a bucket is accepted if every request of its test is sent twice",
+  scenario(async ({ bucket, start, write }) => {
+    bucket.script = () => ({ delayMs: 0, outcome: "doubled" });
+    await write(start());
+  }),
+);
+
+test(
+  "a bucket that rejects every replacement is refused",
+  scenario(async ({ bucket, start }) => {
+    bucket.script = () => ({ delayMs: 0, outcome: "conflict" });
+    expect((await start().put("k")).error).toContain("conditional writes");
+  }),
+);
+
+test(
   "verify finds each missing or corrupt object that a start needs",
   scenario(async ({ start, write, objects, head, verify }) => {
     const program = start();
