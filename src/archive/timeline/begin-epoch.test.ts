@@ -2,6 +2,7 @@ import { expect, test } from "bun:test";
 import { pause } from "../../io/index.ts";
 import { ArchiveFixture } from "../testing/archive-fixture.ts";
 import { ArchivingMember } from "../testing/archived-log.ts";
+import { beginCluster } from "./begin-epoch.ts";
 
 const REQUEST_MS = 200;
 
@@ -36,3 +37,17 @@ for (const objectsPerMerge of [10, 1000]) {
     },
   );
 }
+
+test("a timeline and a takeover count although their requests are sent twice", async () => {
+  const fixture = new ArchiveFixture();
+  const { store, log } = fixture;
+  const create = store.create.bind(store);
+  store.create = async (name, bytes) => {
+    if (name.endsWith("0001")) await create(name, bytes);
+    return create(name, bytes);
+  };
+  const begin = (id) => beginCluster(log.files, { id, host: "a", isSynced: true }, 1n, null);
+  const { end } = await begin("first");
+  expect(await begin("second")).toBeNull();
+  expect((await fixture.takeOver(end.timeline)).end).toMatchObject({ number: 1, epoch: 1 });
+});
