@@ -13,7 +13,7 @@ import { CAIRN_VERSION } from "./version.ts";
  */
 export const CONTROL_SUFFIX = ".control";
 
-/** Returns the settings of a member or a program. Later releases compare this text with theirs, so it must not change. */
+/** Returns the settings of a member or a program. Other releases compare this text, so it must not change. */
 export function greetingOf(backup?: Backup, version: string = CAIRN_VERSION): string {
   if (!backup?.archive) return version;
   const key = backup.keyFile && ` and the key file ${JSON.stringify(backup.keyFile)}`;
