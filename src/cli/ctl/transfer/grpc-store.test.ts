@@ -114,3 +114,18 @@ for (const kind of ["copy", "move", "import"]) {
     }
   });
 }
+
+test.each([
+  [async () => ({ leases: [{ ID: 999n }] }), 256],
+  [() => Promise.reject(new Error("denied")), 999],
+])("a list of the leases saves the lookups of ended ones (%#)", async (leaseLeases, expected) => {
+  let lookups = 0;
+  const leaseTimeToLive = async ({ ID }) => {
+    lookups++;
+    return { keys: ID === 999n ? ["key"] : [] };
+  };
+  const store = new GrpcStore({ client: { lease: { leaseLeases, leaseTimeToLive } } }, () => {});
+  const keys = [];
+  for (let id = 1; id <= 999; id++) keys.push(...(await store.keysOfLease(id.toString(16))));
+  expect([keys, lookups]).toEqual([["key"], expected]);
+});
