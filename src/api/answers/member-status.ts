@@ -129,6 +129,7 @@ export const memberStatus = z.strictObject({
   isRoot: z
     .boolean()
     .check(z.describe("True if the user has the root role or if authentication is disabled.")),
+  archive: z.optional(z.string()).check(z.describe("Address of the archive. Requires root.")),
   isConsoleWritable: z.optional(z.boolean()).check(z.describe("Whether --console is `write`.")),
   isLoadHidden: z
     .optional(z.boolean())

@@ -57,6 +57,7 @@ export function readMemberStatus(
     witness: witnessOf(member, isRoot) ?? undefined,
     user,
     isRoot,
+    archive: (isRoot && config.archive) || undefined,
     isConsoleWritable: config.console === "write",
     isLoadHidden: !(access.isOn() || isTrusted || config["enable-pprof"]) || undefined,
     peerProblems: isAnonymous ? [] : peerProblemsOf({ member, config, transport }),

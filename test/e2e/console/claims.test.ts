@@ -48,7 +48,10 @@ describeInBrowser("the console's claims", (browser) => {
     const shown = await tab.page.getByText("cairn ctl del").innerText();
     await tab.checkView("deletion-commands");
     // The shell names another store, at which nothing listens.
-    const environment = { ...process.env, ETCDCTL_ENDPOINTS: `http://127.0.0.1:${await freePort()}` };
+    const environment = {
+      ...process.env,
+      ETCDCTL_ENDPOINTS: `http://127.0.0.1:${await freePort()}`,
+    };
     const { stdout } = await runProgram({ cmd: inShell(shown), environment, limitMs: WAIT_MS });
     expect(stdout).toBe("20001\n");
   });
@@ -129,6 +132,7 @@ describeInBrowser("the console's claims", (browser) => {
     await tab.see("line 4750!");
     expect(await tab.page.locator(".pair .added").count()).toBe(251);
     await put("lines", lines.toReversed().join("\n"));
+    await tab.page.reload();
     await tab.see("There are too many changes to match the lines");
   });
 

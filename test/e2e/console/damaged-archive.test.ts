@@ -70,6 +70,11 @@ describeInBrowser("the console with a failing archive", (browser) => {
     renameSync(`${directory}.away`, directory);
     await tab.page.reload();
     await tab.see("The running cluster can be restored once it has a leader again.");
+    await survivor.kill();
+    cluster.restart(survivor);
+    await tab.see("cannot show the archive's contents until");
+    await tab.see(`cairn util restore --from file://${directory} --data-dir`);
+    await tab.checkView("archive-restarted");
   }, 180_000);
 
   test.each(["empty", "truncated"])(

@@ -85,8 +85,7 @@ describeInBrowser("the console's status", (browser) => {
     }
     await tab.checkView("restarted-no-quorum");
     await tab.follow("Archive");
-    await see("cairn util restore --from URL");
-    await tab.checkView("restarted-archive");
+    await see("This cluster has no archive.");
     await tab.follow("Overview");
     cluster.restart(m2);
     await see("Recent activity");

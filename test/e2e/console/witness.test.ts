@@ -93,7 +93,7 @@ describeInBrowser("the console of two members with a witness", (browser) => {
     await waiting.checkView("pair-cut-waiting");
     await other.kill();
     cluster.restart(other);
-    await waiting.open("").catch(() => until(() => waiting.open("").catch(() => false)));
+    await until(() => waiting.open("").catch(() => false));
     await waiting.see(`${other.name} is waiting for ${name}.`);
     await waiting.see(/Start it, or fix the network\. If it is permanently lost.*recover-quorum/);
     await waiting.checkView("pair-restarted");
@@ -111,8 +111,9 @@ describeInBrowser("the console of two members with a witness", (browser) => {
     await tab.see("Only m1 can continue alone");
     const location = store.flag.replace("--witness=file://", "");
     renameSync(location, `${location}.away`);
-    await tab.page.locator(".findings", { hasText: /put it back|its mount/ }).waitFor();
+    await tab.see(/^If the witness's location was unmounted or moved, put it back\. Otherwise/);
     await tab.checkView("pair-unmounted");
-    console.log(await doctor(m1));
+    renameSync(`${location}.away`, location);
+    await tab.see(/Only m1 can continue alone.*the cluster accepts writes/);
   }, 180_000);
 });

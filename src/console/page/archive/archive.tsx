@@ -1,4 +1,6 @@
 /** Shows earlier states, and how to restore them. */
+import type { MemberStatus } from "../../../api/answers/index.ts";
+import { shellWord } from "../../../base/shell-word.ts";
 import { Findings } from "../overview/findings.tsx";
 import { Command } from "../parts/command.tsx";
 import { Shown } from "../parts/states.tsx";
@@ -36,7 +38,9 @@ function WholeCluster() {
   const loaded = useCluster();
   const { state, status } = useConnection();
   const isCurrent = state === "connected" && loaded.freshness.state === "current";
-  if (state === "connected" && status?.isCatchingUp) return <WithoutCluster name={status.name} />;
+  const isStarting =
+    status?.isCatchingUp || (status?.hasLeader === false && loaded.problem?.isPassing);
+  if (state === "connected" && isStarting) return <WithoutCluster status={status} />;
   return (
     <Shown of={loaded} name="the archive">
       {(cluster) => (
@@ -54,21 +58,24 @@ function WholeCluster() {
   );
 }
 
-/** A member that is starting cannot verify that its caller is root, so it does not reveal its archive. */
-function WithoutCluster({ name }: { readonly name: string }) {
+/** A member that waits for a quorum serves only its status, which names the archive to root. */
+function WithoutCluster({ status: { name, archive, isRoot } }: { readonly status: MemberStatus }) {
+  if (isRoot && archive === undefined) return <NoArchive />;
+  const address = archive === undefined ? "URL" : shellWord(archive);
   return (
     <>
       <p>
-        {name} shows its archive once it has caught up with a quorum. These commands work without
-        the cluster. Replace <code>URL</code> with the value of the members' <code>--archive</code>.
+        {name} cannot show the archive's contents until it has caught up with a quorum. These
+        commands work without the cluster.
+        {archive === undefined && " Replace URL with the value of the members' --archive."}
       </p>
       <Command
         purpose="This command lists the times that can be restored:"
-        text="cairn archive list URL"
+        text={`cairn archive list ${address}`}
       />
       <Command
-        purpose="This command restores the latest state into a new directory:"
-        text="cairn util restore --from URL --data-dir restored"
+        purpose="This command restores the latest archived state into a new directory:"
+        text={`cairn util restore --from ${address} --data-dir restored`}
       />
     </>
   );
