@@ -159,7 +159,7 @@ function expiryOf(record: StoredRecord | undefined): string {
   return expiryText({ lease: record?.lease, expiresAt });
 }
 
-function Difference({ name, before, now }: Omit<KeyRestore, "hasExpired"> & { name: KeyName }) {
+function Difference({ name, before, now }: Pick<KeyRestore, "before" | "now"> & { name: KeyName }) {
   const [written, replaced] = [exactText(before.value), now ? exactText(now.value) : ""];
   if (written === null || replaced === null) {
     return (
