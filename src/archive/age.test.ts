@@ -252,7 +252,10 @@ const OPERATIONS = {
     run: async ({ files, timeline }) => expect(await findCorruption(files, timeline)).toBeNull(),
   },
   "archive verify": {
-    requests: { reason: "it reads every object", perHour: 15 },
+    requests: {
+      reason: "it reads every object, and leaves a note for each made-up one",
+      perHour: 23,
+    },
     names: {
       reason: "it compares every log file with the others that hold the same objects",
       perHour: 2 * EACH,

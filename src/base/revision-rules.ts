@@ -5,7 +5,10 @@
 
 /** Smallest gap between the revisions before and after a restore or a rollback. Released log commands depend on it. */
 export const RESTORE_MARGIN_REVISIONS = 1_000_000_000;
-/** Smallest rise that proves a restore. It allows for writes since its source, and exceeds those between two requests. */
+/**
+ * Smallest rise that proves a restore. It allows for the writes since the restore's source, and is still more than
+ * writers add between two requests.
+ */
 export const RESTORED_REVISION_GAP: number = RESTORE_MARGIN_REVISIONS / 2;
 /** More revisions than the lost members can have given out without a survivor, even if it has missed a few restores. */
 export const RECOVERY_REVISIONS_MIN = 10_000_000_000;

@@ -1,7 +1,8 @@
 /**
  * Runs `repair`: checks the arguments, locks the files, prints the report, and repairs if asked to.
  */
-import type { MemberPaths } from "../../../base/member-paths.ts";
+import { isAbsolute } from "node:path";
+import { type MemberPaths, memberPaths } from "../../../base/member-paths.ts";
 import { BunClock } from "../../../io/bun/index.ts";
 import {
   hasPlan,
@@ -34,7 +35,7 @@ export async function runRepair(context: UtilityContext, flags: FlagSet): Promis
       "--from-peers requires the client endpoints of the other members in --endpoints or ETCDCTL_ENDPOINTS",
     );
   }
-  const paths = pathsOf(flags);
+  const paths = absolutePaths(pathsOf(flags));
   try {
     using member = takeStoppedMember(context, paths, isWanted ? "write" : "read");
     if (isWanted) await repair({ ...context, disk: member.disk }, flags, paths);
@@ -47,6 +48,12 @@ export async function runRepair(context: UtilityContext, flags: FlagSet): Promis
       : "";
     throw new ExitError(ExitCode.error, `${error.message}${next}`);
   }
+}
+
+/** The report has commands, which may be run in another directory. A path may cross a link, so it is not normalized. */
+function absolutePaths({ dataDirectory, walDirectory }: MemberPaths): MemberPaths {
+  const absolute = (path: string): string => (isAbsolute(path) ? path : `${process.cwd()}/${path}`);
+  return memberPaths(absolute(dataDirectory), absolute(walDirectory));
 }
 
 function report(context: UtilityContext, paths: MemberPaths): void {

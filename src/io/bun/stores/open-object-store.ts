@@ -1,4 +1,5 @@
 /** Opens the object store at an address. No request is sent, and no credentials are fetched yet. */
+import { bucketVariables, type CommandTarget } from "../../../base/printed-command.ts";
 import type { Logger } from "../../logger.ts";
 import type { StoreBackend } from "../../object-store.ts";
 import { openAzureStore } from "./azure/azure-store.ts";
@@ -34,4 +35,14 @@ export function openObjectStore(
 export function openWitnessStore(url: string, endpoint: string): StoreBackend | string {
   if (directoryOfUrl(url) === null) return openObjectStore(url, endpoint);
   return new BoundedDirectory(url, undefined, undefined, WITNESS_LANE);
+}
+
+/** Returns the variables with which a printed command reaches the same service as this process. */
+export function serviceVariables(
+  url: string,
+  endpoint: string,
+): NonNullable<CommandTarget["variables"]> {
+  const variables = bucketVariables(url, { ...process.env, ETCD_ARCHIVE_ENDPOINT: endpoint });
+  // --archive-endpoint replaces this variable, which commands ignore if ETCD_ARCHIVE names another bucket.
+  return endpoint === "" ? variables : { ...variables, ETCD_ARCHIVE_ENDPOINT: undefined };
 }

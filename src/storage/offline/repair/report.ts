@@ -1,6 +1,5 @@
 /** Formats the result of an inspection. */
 
-import { resolve } from "node:path";
 import type { MemberPaths } from "../../../base/member-paths.ts";
 import { printedCommand } from "../../../base/printed-command.ts";
 import { rebuildAdvice } from "../../../base/recovery-advice.ts";
@@ -42,7 +41,7 @@ export function reportLines(paths: MemberPaths, inspection: Inspection): string[
 }
 
 function rescueCommand({ databasePath }: MemberPaths): string {
-  const restore = `cairn util snapshot restore ${shellWord(resolve(databasePath))}`;
+  const restore = `cairn util snapshot restore ${shellWord(databasePath)}`;
   return printedCommand(`${restore} --skip-hash-check --allow-missing-writes`, {
     flags: { "data-dir": "NEW_DIR" },
   });
