@@ -19,6 +19,9 @@ import { isSecret, readValue } from "./value-of.ts";
 const SHOWN_MAX = 10;
 const WAY_BACK = "You can restore deleted keys from the history until it is compacted.";
 const WAY_BACK_BESIDE_LOCKS = "You can restore any other keys until the history is compacted.";
+const WAY_BACK_BY_COMMAND =
+  `This page cannot restore more than ${countOf(KEYS_MAX, "key")}. ` +
+  "Until the history is compacted, this command lists them, and restores them with --yes:";
 const LOCK_EFFECT =
   "If a holder's key is deleted, the next client acquires the lock while the holder may still be working. " +
   "A waiter loses its place. The keys of locks cannot be restored.";
@@ -109,7 +112,7 @@ export function PrefixDeletion({ name: prefix, onClose }: DeletionProps) {
           )}
           {total > KEYS_MAX ? (
             <Command
-              purpose={`This page cannot restore more than ${countOf(KEYS_MAX, "key")}. Until the history is compacted, this command lists them, and restores them with --yes:`}
+              purpose={WAY_BACK_BY_COMMAND}
               text={undeleteCommand(prefix, revision)}
             />
           ) : (

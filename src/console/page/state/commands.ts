@@ -31,7 +31,7 @@ export function runnable(command: string): string {
 
 /**
  * Behind a tunnel or a container's port, an advertised loopback address would be a store on the reader's own machine.
- * The page's origin then takes its place, unless a proxy serves the page below a path, and may serve others at its root.
+ * The page's origin then takes its place, unless the page is below a path of a proxy, whose root may be another store.
  */
 function endpointOf(advertised: string | undefined): string {
   if (advertised !== undefined && !OWN_MACHINE.test(advertised)) return advertised;
