@@ -32,18 +32,18 @@ jobs:
           - npm run sim:disk -- --seeds 10000 --seed "$CAIRN_SEED"
           - npx bun test/simulation/enumeration/main.ts --focus single --deeper 2
           - npx bun test/simulation/enumeration/main.ts --focus cluster --deeper 1
-          - CAIRN_SEEDS=5000 npx bun test ./test/simulation/member-crash.test.ts
+          - CAIRN_SEEDS=5000 npx bun test ./test/simulation/scenarios/member-crash.test.ts
           - RAFT_SEEDS=10000 RAFT_STEPS=30000 npx bun test ./src/raft/random-cluster.test.ts
           # The mutants use fixed seeds, because a survivor should point to a change and not to bad luck.
-          - npx bun test/simulation/mutants.ts
-          - npx bun test/simulation/mutants.ts --guards
-          - npx bun test/simulation/mutants.ts --archive
-          - npx bun test/simulation/mutants.ts --sharing
-          - npx bun test/simulation/mutants.ts --witness
-          - npx bun test/simulation/mutants.ts --managed
-          - npx bun test/simulation/mutants.ts --lifecycle
-          - npx bun test/simulation/mutants.ts --disk
-          - npx bun test/simulation/mutants.ts --plan
+          - npx bun test/simulation/mutants/main.ts
+          - npx bun test/simulation/mutants/main.ts --guards
+          - npx bun test/simulation/mutants/main.ts --archive
+          - npx bun test/simulation/mutants/main.ts --sharing
+          - npx bun test/simulation/mutants/main.ts --witness
+          - npx bun test/simulation/mutants/main.ts --managed
+          - npx bun test/simulation/mutants/main.ts --lifecycle
+          - npx bun test/simulation/mutants/main.ts --disk
+          - npx bun test/simulation/mutants/main.ts --plan
           - CAIRN_SEED=1 npx bun src/raft/testing/mutants.ts
           - npm run fuzz -- --seconds 1800
           - npm run kill-loop -- --rounds 200 --seed "$CAIRN_SEED"

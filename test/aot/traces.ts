@@ -1,7 +1,7 @@
 // Prints a line with the hash of the simulator's trace for each seed up to the argument.
 import { createHash } from "node:crypto";
 import { PowerCut } from "../../src/io/testing/fault-disk.ts";
-import { runSeed } from "../simulation/sim-run.ts";
+import { runSeed } from "../simulation/cluster/sim-run.ts";
 
 /** The stack of a logged error has other paths and columns in an executable. */
 const STACK_FRAME = /(\n|\\n) +at [^\n\\"]*/g;

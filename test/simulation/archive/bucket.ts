@@ -4,8 +4,8 @@ import { TEST_TOOLS } from "../../../src/archive/testing/archived-log.ts";
 import { type ObjectStore, RetryingStore } from "../../../src/io/index.ts";
 import { FaultStore } from "../../../src/io/testing/fault-store.ts";
 import type { SeededRandom } from "../../../src/io/testing/seeded-random.ts";
-import { SimProcess } from "../sim-process.ts";
-import { GOOD_STORE, type LateRequest, type RequestFate, SimStore } from "../sim-store.ts";
+import { SimProcess } from "../world/sim-process.ts";
+import { GOOD_STORE, type LateRequest, type RequestFate, SimStore } from "../world/sim-store.ts";
 import { MINUTE_MS, type Stage, scaled } from "./stage.ts";
 
 /**

@@ -5,9 +5,9 @@
 import { utf8 } from "../../../src/base/bytes.ts";
 import type { SeededRandom } from "../../../src/io/testing/seeded-random.ts";
 import type { KvRequest } from "../checkers/kv-operations.ts";
-import { ClientCall } from "../client-call.ts";
-import { keepAlive } from "../lease-oracle.ts";
-import { callMember, responseOf } from "../wire.ts";
+import { ClientCall } from "../clients/client-call.ts";
+import { callMember, responseOf } from "../clients/wire.ts";
+import { keepAlive } from "../oracles/lease-oracle.ts";
 import type { Instance } from "./instance.ts";
 import type { Ledger, Write } from "./ledger.ts";
 import { between, type Stage } from "./stage.ts";

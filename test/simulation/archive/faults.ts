@@ -1,6 +1,6 @@
 /** Injects the faults of the store, of processes and of clocks, independently of the operator. */
 import type { SeededRandom } from "../../../src/io/testing/seeded-random.ts";
-import type { SimEvent } from "../event-heap.ts";
+import type { SimEvent } from "../world/event-heap.ts";
 import { type Bucket, LINK_FAULTS } from "./bucket.ts";
 import type { Fleet } from "./fleet.ts";
 import type { Instance } from "./instance.ts";

@@ -1,6 +1,6 @@
 /** The instances of production or of a restored copy, with their clients. */
 import type { Disk } from "../../../src/io/index.ts";
-import { SimNetwork } from "../sim-network.ts";
+import { SimNetwork } from "../world/sim-network.ts";
 import type { Bucket } from "./bucket.ts";
 import { Clients } from "./clients.ts";
 import { type Deployment, Instance } from "./instance.ts";

@@ -10,9 +10,9 @@ import {
   parseInitialCluster,
 } from "../../../src/state/cluster/index.ts";
 import { StartProblem } from "../../../src/storage/index.ts";
-import { initialClusterOf } from "../sim-cluster.ts";
-import { SimNetwork } from "../sim-network.ts";
-import { SupervisedMember, type Surroundings } from "../supervised-member.ts";
+import { initialClusterOf } from "../members/sim-cluster.ts";
+import { SupervisedMember, type Surroundings } from "../members/supervised-member.ts";
+import { SimNetwork } from "../world/sim-network.ts";
 import type { Bucket } from "./bucket.ts";
 import { DAY_MS, MINUTE_MS, type Period, type Stage } from "./stage.ts";
 

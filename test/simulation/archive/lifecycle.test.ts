@@ -6,8 +6,8 @@ import { findEnd, readCurrent } from "../../../src/archive/index.ts";
 import { runSteps } from "../../../src/base/budget.ts";
 import { LogReader } from "../../../src/wal/index.ts";
 import { long } from "../../support/marks.ts";
-import { ClientCall } from "../client-call.ts";
-import { DATA_DIRECTORY } from "../supervised-member.ts";
+import { ClientCall } from "../clients/client-call.ts";
+import { DATA_DIRECTORY } from "../members/supervised-member.ts";
 import { runScenario } from "./scenario.ts";
 import { DAY_MS, HOUR_MS } from "./stage.ts";
 

@@ -1,6 +1,6 @@
 /** Faults of the archive, each made by a few exact edits. The simulation, or the test that is named, must find each. */
 import type { Edit } from "../../../src/io/testing/changed-source.ts";
-import type { Incident, NamedTest } from "../incidents.ts";
+import type { Incident, NamedTest } from "../mutants/incidents.ts";
 import type { Mode } from "./profile.ts";
 
 function edit(file: string, from: string, to: string): Edit {

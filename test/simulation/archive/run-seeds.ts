@@ -3,7 +3,7 @@ import { edenGC } from "bun:jsc";
 import { writeFileSync } from "node:fs";
 import { setImmediate } from "node:timers/promises";
 import { parseArgs } from "node:util";
-import { parseAge } from "../age.ts";
+import { parseAge } from "../members/age.ts";
 import type { StageRun, StageRunOptions } from "./stage-run.ts";
 
 const SEEDS_PER_REPORT = 100;

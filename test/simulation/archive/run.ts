@@ -1,5 +1,5 @@
 /** One run of the archive simulation, which is a function of its seed. */
-import { drawAge } from "../age.ts";
+import { drawAge } from "../members/age.ts";
 import { Bucket } from "./bucket.ts";
 import { Operator } from "./operator.ts";
 import { type Mode, profileOf } from "./profile.ts";

@@ -2,11 +2,11 @@
 import { drainMicrotasks } from "bun:jsc";
 import { enableVerify } from "../../../src/base/assert.ts";
 import { budget } from "../../../src/base/budget.ts";
-import type { AgeBits } from "../age.ts";
 import type { Violation } from "../checkers/violations.ts";
-import { RUN_LIMITS, RunawayRun } from "../run-limits.ts";
-import { SimWorld } from "../sim-world.ts";
-import type { Trace } from "../trace.ts";
+import type { AgeBits } from "../members/age.ts";
+import { RUN_LIMITS, RunawayRun } from "../world/run-limits.ts";
+import { SimWorld } from "../world/sim-world.ts";
+import type { Trace } from "../world/trace.ts";
 import { withSmallLogs } from "./disks.ts";
 import { DAY_MS, Stage } from "./stage.ts";
 

@@ -1,7 +1,7 @@
 // Scripted starts beside an owner without --archive-sync. `mutants.ts` has changes that make these tests fail.
 
 import { expect, test } from "bun:test";
-import { ClientCall } from "../client-call.ts";
+import { ClientCall } from "../clients/client-call.ts";
 import type { Instance } from "./instance.ts";
 import { hasFoundOwner } from "./rejections.ts";
 import { runScenario, type Scenario } from "./scenario.ts";

@@ -5,7 +5,7 @@ import { type Disk, DiskError, type DiskFile } from "../../../src/io/index.ts";
 import type { SeededRandom } from "../../../src/io/testing/seeded-random.ts";
 import { type Stage, scaled } from "../archive/stage.ts";
 import type { Instance } from "../managed/instance.ts";
-import { DATA_DIRECTORY } from "../supervised-member.ts";
+import { DATA_DIRECTORY } from "../members/supervised-member.ts";
 
 export const PATHS = memberPaths(DATA_DIRECTORY, "");
 export const FAULT_KINDS = [

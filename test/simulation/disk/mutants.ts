@@ -1,5 +1,5 @@
 /** Defenses against a bad disk, each removed by one exact edit, with the checker that must notice. */
-import type { Incident } from "../incidents.ts";
+import type { Incident } from "../mutants/incidents.ts";
 
 const FETCH = "server/corruption/fetch-database.ts";
 const REPAIR = "member/data/self-repair.ts";

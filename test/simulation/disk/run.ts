@@ -1,6 +1,7 @@
 /** One run of the disk simulation, which is a function of its seed. */
-import { drawAge } from "../age.ts";
+
 import { runOnStage, type StageRun, type StageRunOptions } from "../archive/stage-run.ts";
+import { drawAge } from "../members/age.ts";
 import { FAULT_KINDS } from "./bad-disk.ts";
 import { type DiskProfile, Operator, type Script } from "./operator.ts";
 

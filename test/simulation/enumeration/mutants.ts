@@ -1,5 +1,5 @@
 /** Guards of the pure decisions, each removed by one edit. The enumeration must find a counterexample. */
-import type { Incident } from "../incidents.ts";
+import type { Incident } from "../mutants/incidents.ts";
 
 type Guard = readonly [name: string, from: string, to: string];
 

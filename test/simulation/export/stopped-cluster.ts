@@ -4,12 +4,12 @@ import { memberPaths } from "../../../src/base/member-paths.ts";
 import { FaultDisk } from "../../../src/io/testing/fault-disk.ts";
 import { UnappliedLog } from "../../../src/migrate/index.ts";
 import { exportMember } from "../../../src/storage/offline/export/export-member.ts";
-import { ageOfCase, drawAge } from "../age.ts";
 import { copyDirectory, withSmallFiles } from "../archive/disks.ts";
 import { expectNoViolation, runOnStage } from "../archive/stage-run.ts";
 import { restoreLive } from "../lifecycle/live-restore.ts";
+import { ageOfCase, drawAge } from "../members/age.ts";
+import { DATA_DIRECTORY } from "../members/supervised-member.ts";
 import { Cluster } from "../origins/cluster.ts";
-import { DATA_DIRECTORY } from "../supervised-member.ts";
 import { addRoot, proposeRandom } from "./workload.ts";
 
 export const SOURCE = memberPaths(DATA_DIRECTORY, "");

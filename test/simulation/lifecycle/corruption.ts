@@ -4,7 +4,7 @@ import { memberPaths } from "../../../src/base/member-paths.ts";
 import { DatabaseImage } from "../../../src/database/index.ts";
 import type { SeededRandom } from "../../../src/io/testing/seeded-random.ts";
 import type { Machine } from "../managed/site.ts";
-import { DATA_DIRECTORY } from "../supervised-member.ts";
+import { DATA_DIRECTORY } from "../members/supervised-member.ts";
 
 export const DATABASE_PATH = memberPaths(DATA_DIRECTORY, "").databasePath;
 const PAGE_BYTES = 4096;

@@ -10,9 +10,9 @@ import { setMarker } from "../../../src/storage/index.ts";
 import { WalDamage } from "../../../src/wal/index.ts";
 import { Bucket } from "../archive/bucket.ts";
 import { expectNoViolation, runOnStage } from "../archive/stage-run.ts";
-import { ClientCall } from "../client-call.ts";
-import { SimNetwork } from "../sim-network.ts";
-import { DATA_DIRECTORY, SupervisedMember } from "../supervised-member.ts";
+import { ClientCall } from "../clients/client-call.ts";
+import { DATA_DIRECTORY, SupervisedMember } from "../members/supervised-member.ts";
+import { SimNetwork } from "../world/sim-network.ts";
 
 const DATABASE = `${DATA_DIRECTORY}/member/snap/db`;
 const noSpace = () => new DiskError("write", DATABASE, "ENOSPC", "no space left on device");

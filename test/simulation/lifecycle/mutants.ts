@@ -1,6 +1,6 @@
 /** Guards of the live restore and of the quorum recovery, each removed by a few exact edits. */
 import type { Edit } from "../../../src/io/testing/changed-source.ts";
-import type { Incident } from "../incidents.ts";
+import type { Incident } from "../mutants/incidents.ts";
 
 function edit(file: string, from: string, to: string): Edit {
   return { file, from, to };

@@ -14,7 +14,7 @@ import { type Stage, scaled } from "../archive/stage.ts";
 import { Faults } from "../managed/faults.ts";
 import type { Instance } from "../managed/instance.ts";
 import { type Machine, type Profile, Site } from "../managed/site.ts";
-import { DATA_DIRECTORY } from "../supervised-member.ts";
+import { DATA_DIRECTORY } from "../members/supervised-member.ts";
 import { corruptDatabase, hasIntactDatabase } from "./corruption.ts";
 import { History } from "./history.ts";
 import { restoreLive, type Source } from "./live-restore.ts";

@@ -5,8 +5,8 @@ import { testSeed } from "../../../src/io/testing/test-seed.ts";
 import { readStopFile, writeStopFile } from "../../../src/member/archive/stop-file.ts";
 import { long } from "../../support/marks.ts";
 import { expectNoViolation, runOnStage } from "../archive/stage-run.ts";
+import { DATA_DIRECTORY } from "../members/supervised-member.ts";
 import { Cluster } from "../origins/cluster.ts";
-import { DATA_DIRECTORY } from "../supervised-member.ts";
 
 const { test } = long;
 

@@ -11,7 +11,7 @@ import { Bucket } from "../archive/bucket.ts";
 import type { Stage } from "../archive/stage.ts";
 import { expectNoViolation, runOnStage } from "../archive/stage-run.ts";
 import { type Machine, Site } from "../managed/site.ts";
-import { DATA_DIRECTORY } from "../supervised-member.ts";
+import { DATA_DIRECTORY } from "../members/supervised-member.ts";
 import { History } from "./history.ts";
 
 const { test } = long;

@@ -1,6 +1,7 @@
 /** One run of the combined simulation, which is a function of its seed. */
-import { drawAge } from "../age.ts";
+
 import { runOnStage, type StageRun, type StageRunOptions } from "../archive/stage-run.ts";
+import { drawAge } from "../members/age.ts";
 import { Operator, type Round } from "./operator.ts";
 
 /** Runs with the focus "volumes" or "archive" never lose their quorum. Without a focus, the seed draws one. */

@@ -1,10 +1,10 @@
 /** Keeps a watch of all keys on each member, and checks that none of them outlives a restore. */
 import { latin1Text } from "../../../src/base/bytes.ts";
 import type { Stage } from "../archive/stage.ts";
-import { CLIENT_CONTEXT } from "../client-call.ts";
+import { CLIENT_CONTEXT } from "../clients/client-call.ts";
+import { createRequest } from "../clients/sim-watcher.ts";
+import { SimStream } from "../clients/watch-stream.ts";
 import type { Instance } from "../managed/instance.ts";
-import { createRequest } from "../sim-watcher.ts";
-import { SimStream } from "../watch-stream.ts";
 
 const REQUEST = { key: "key-", rangeEnd: "key.", startRevision: 0, filters: [], previous: false };
 

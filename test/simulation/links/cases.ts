@@ -1,6 +1,6 @@
 /** Combines the patterns with loads and networks, and runs one such case. */
 import { SeededRandom } from "../../../src/io/testing/seeded-random.ts";
-import { ageOfCase } from "../age.ts";
+import { ageOfCase } from "../members/age.ts";
 import { type ClusterSettings, LinkedCluster } from "./linked-cluster.ts";
 import { FAMILIES, type Pattern, upTo } from "./patterns.ts";
 

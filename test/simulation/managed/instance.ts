@@ -5,8 +5,12 @@ import { UnarchivedWrites } from "../../../src/member/running-member.ts";
 import { ForkedHistory } from "../../../src/raft/index.ts";
 import type { Member } from "../../../src/server/index.ts";
 import { StartProblem } from "../../../src/storage/index.ts";
-import { initialClusterOf } from "../sim-cluster.ts";
-import { DATA_DIRECTORY, SupervisedMember, type Surroundings } from "../supervised-member.ts";
+import { initialClusterOf } from "../members/sim-cluster.ts";
+import {
+  DATA_DIRECTORY,
+  SupervisedMember,
+  type Surroundings,
+} from "../members/supervised-member.ts";
 import type { Machine, Site } from "./site.ts";
 
 export class Instance extends SupervisedMember {

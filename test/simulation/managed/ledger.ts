@@ -12,7 +12,7 @@ import { listContents } from "../../../src/io/index.ts";
 import type { MembershipChange } from "../../../src/raft/index.ts";
 import type { Member } from "../../../src/server/index.ts";
 import type { Stage } from "../archive/stage.ts";
-import { ClientCall } from "../client-call.ts";
+import { ClientCall } from "../clients/client-call.ts";
 import type { Instance } from "./instance.ts";
 
 const CALL_TIMEOUT_MS = 4000;

@@ -1,7 +1,7 @@
 /** Each safety rule of a self-managed cluster, broken by a few exact edits. The simulation must find them all. */
 import type { Edit } from "../../../src/io/testing/changed-source.ts";
-import type { Incident } from "../incidents.ts";
-import { REJECT_PUTS, REJECT_READS } from "../rejections.ts";
+import type { Incident } from "../mutants/incidents.ts";
+import { REJECT_PUTS, REJECT_READS } from "../mutants/rejections.ts";
 
 function edit(file: string, from: string, to: string): Edit {
   return { file: file.includes("/") ? file : `self-managed/${file}`, from, to };

@@ -6,7 +6,7 @@ import { writeLastRestore } from "../../../src/database/index.ts";
 import { testSeed } from "../../../src/io/testing/test-seed.ts";
 import { long } from "../../support/marks.ts";
 import { expectNoViolation, runOnStage } from "../archive/stage-run.ts";
-import { DATA_DIRECTORY } from "../supervised-member.ts";
+import { DATA_DIRECTORY } from "../members/supervised-member.ts";
 import { peerUrlOf, Site } from "./site.ts";
 
 const { test } = long;

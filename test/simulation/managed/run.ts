@@ -1,6 +1,7 @@
 /** One run of the simulation of self-managed clusters, which is a function of its seed. */
-import { drawAge } from "../age.ts";
+
 import { runOnStage, type StageRun, type StageRunOptions } from "../archive/stage-run.ts";
+import { drawAge } from "../members/age.ts";
 import { Operator } from "./operator.ts";
 import type { Profile } from "./site.ts";
 

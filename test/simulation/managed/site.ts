@@ -12,7 +12,7 @@ import type { Member, MemberOptions } from "../../../src/server/index.ts";
 import type { RemoteCluster } from "../../../src/storage/index.ts";
 import type { Bucket } from "../archive/bucket.ts";
 import type { Stage } from "../archive/stage.ts";
-import { SimNetwork } from "../sim-network.ts";
+import { SimNetwork } from "../world/sim-network.ts";
 import { Instance } from "./instance.ts";
 import type { Ledger } from "./ledger.ts";
 

@@ -18,11 +18,11 @@ import { copySnapshot } from "../../../src/storage/offline/restore/copy-snapshot
 import { Bucket } from "../archive/bucket.ts";
 import { restoredDisk } from "../archive/restores.ts";
 import type { Stage } from "../archive/stage.ts";
-import { CLIENT_CONTEXT, ClientCall } from "../client-call.ts";
+import { CLIENT_CONTEXT, ClientCall } from "../clients/client-call.ts";
 import type { Instance } from "../managed/instance.ts";
 import { type Machine, peerUrlOf, Site } from "../managed/site.ts";
-import { initialClusterOf } from "../sim-cluster.ts";
-import { SimProcess } from "../sim-process.ts";
+import { initialClusterOf } from "../members/sim-cluster.ts";
+import { SimProcess } from "../world/sim-process.ts";
 
 const WAIT_MS = 60_000;
 const POLL_MS = 100;

@@ -5,7 +5,7 @@ import { testSeed } from "../../../src/io/testing/test-seed.ts";
 import { recordPlannedRaise } from "../../../src/storage/start/restored-revision.ts";
 import { long } from "../../support/marks.ts";
 import { expectNoViolation, runOnStage } from "../archive/stage-run.ts";
-import { DATA_DIRECTORY } from "../supervised-member.ts";
+import { DATA_DIRECTORY } from "../members/supervised-member.ts";
 import { Cluster } from "./cluster.ts";
 
 const { test } = long;

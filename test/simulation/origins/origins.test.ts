@@ -2,8 +2,8 @@
 
 import { isTried, testSeed } from "../../../src/io/testing/test-seed.ts";
 import { long } from "../../support/marks.ts";
-import { ageOfCase, drawAge } from "../age.ts";
 import { expectNoViolation, runOnStage } from "../archive/stage-run.ts";
+import { ageOfCase, drawAge } from "../members/age.ts";
 import { Cluster } from "./cluster.ts";
 import { ORIGINS, restoreSnapshot } from "./origins.ts";
 

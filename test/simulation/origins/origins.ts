@@ -15,7 +15,7 @@ import { restore } from "../archive/restores.ts";
 import { corruptDatabase, hasIntactDatabase } from "../lifecycle/corruption.ts";
 import { restoreLive } from "../lifecycle/live-restore.ts";
 import type { Machine } from "../managed/site.ts";
-import { DATA_DIRECTORY } from "../supervised-member.ts";
+import { DATA_DIRECTORY } from "../members/supervised-member.ts";
 import type { Cluster, Setup } from "./cluster.ts";
 
 const PATHS = memberPaths(DATA_DIRECTORY, "");

@@ -13,8 +13,8 @@ import { testSeed } from "../../../src/io/testing/test-seed.ts";
 import { STATUS_UNKNOWN_REQUEST } from "../../../src/server/requests/peer-requests.ts";
 import { long } from "../../support/marks.ts";
 import { expectNoViolation, runOnStage } from "../archive/stage-run.ts";
-import { ClientCall } from "../client-call.ts";
-import { DATA_DIRECTORY } from "../supervised-member.ts";
+import { ClientCall } from "../clients/client-call.ts";
+import { DATA_DIRECTORY } from "../members/supervised-member.ts";
 import { Cluster } from "./cluster.ts";
 
 const { test } = long;

@@ -3,11 +3,11 @@ import * as api from "../../../src/api/index.ts";
 import { utf8, utf8Text } from "../../../src/base/bytes.ts";
 import { NewerFormat } from "../../../src/base/newer-format.ts";
 import { StartProblem } from "../../../src/storage/index.ts";
-import { CLIENT_CONTEXT, ClientCall } from "../client-call.ts";
-import { keepAlive } from "../lease-oracle.ts";
-import { initialClusterOf } from "../sim-cluster.ts";
-import { SimNetwork } from "../sim-network.ts";
-import { SupervisedMember } from "../supervised-member.ts";
+import { CLIENT_CONTEXT, ClientCall } from "../clients/client-call.ts";
+import { initialClusterOf } from "../members/sim-cluster.ts";
+import { SupervisedMember } from "../members/supervised-member.ts";
+import { keepAlive } from "../oracles/lease-oracle.ts";
+import { SimNetwork } from "../world/sim-network.ts";
 
 const ALL_KEYS = { key: utf8("\0"), range_end: utf8("\0") };
 

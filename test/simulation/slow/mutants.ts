@@ -1,5 +1,5 @@
 /** Faults that only show on slow links or disks. Random runs must find each of them. */
-import type { Incident } from "../incidents.ts";
+import type { Incident } from "../mutants/incidents.ts";
 
 type Row = [name: string, focus: string, rule: string, file: string, from: string, to: string];
 

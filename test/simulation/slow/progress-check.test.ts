@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test";
-import { QuietCluster } from "../quiet-cluster.ts";
+import { QuietCluster } from "../scenarios/quiet-cluster.ts";
 import { ProgressCheck } from "./progress-check.ts";
 
 function handOver({ cluster }) {

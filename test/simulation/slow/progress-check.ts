@@ -1,9 +1,10 @@
 /** Demands progress while a cluster is slow. The other checkers demand it only after the faults have ended. */
-import type { Recorder } from "../recorder.ts";
-import type { SimCluster } from "../sim-cluster.ts";
-import type { SimMember } from "../sim-member.ts";
-import type { SimNetwork } from "../sim-network.ts";
-import type { SimWorld } from "../sim-world.ts";
+
+import type { SimCluster } from "../members/sim-cluster.ts";
+import type { SimMember } from "../members/sim-member.ts";
+import type { Recorder } from "../oracles/recorder.ts";
+import type { SimNetwork } from "../world/sim-network.ts";
+import type { SimWorld } from "../world/sim-world.ts";
 import type { SteadyLoad } from "./steady-load.ts";
 
 const CHECK_INTERVAL_MS = 50;

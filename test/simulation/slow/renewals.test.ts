@@ -3,10 +3,10 @@ import { expect } from "bun:test";
 import { utf8 } from "../../../src/base/bytes.ts";
 import { TestStream } from "../../../src/server/testing/test-call.ts";
 import { long } from "../../support/marks.ts";
-import { ClientCall } from "../client-call.ts";
-import { keepAlive } from "../lease-oracle.ts";
-import { QuietCluster } from "../quiet-cluster.ts";
-import { sendRequest } from "../wire.ts";
+import { ClientCall } from "../clients/client-call.ts";
+import { sendRequest } from "../clients/wire.ts";
+import { keepAlive } from "../oracles/lease-oracle.ts";
+import { QuietCluster } from "../scenarios/quiet-cluster.ts";
 
 const { test } = long;
 

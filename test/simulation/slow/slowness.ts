@@ -1,7 +1,7 @@
 /** Makes the disks or links of one member or of all members slow, and keeps them so while the load continues. */
 import type { SeededRandom } from "../../../src/io/testing/seeded-random.ts";
 import { requestTimeoutMs } from "../../../src/server/wiring/member-options.ts";
-import type { SimMember } from "../sim-member.ts";
+import type { SimMember } from "../members/sim-member.ts";
 import { ProgressCheck, type SlowParts } from "./progress-check.ts";
 import { SteadyLoad } from "./steady-load.ts";
 

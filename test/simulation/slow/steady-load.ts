@@ -1,13 +1,13 @@
 /** Clients that write, read and renew a lease through each member, at a rate that is known to fit a slow link. */
 import type { KvRequest } from "../checkers/kv-operations.ts";
-import { ClientCall } from "../client-call.ts";
-import { authState, checkError } from "../error-oracle.ts";
-import { keepAlive } from "../lease-oracle.ts";
-import type { Recorder } from "../recorder.ts";
-import type { SimCluster } from "../sim-cluster.ts";
-import type { SimMember } from "../sim-member.ts";
-import type { SimWorld } from "../sim-world.ts";
-import { callMember, outcomeOfError, responseOf } from "../wire.ts";
+import { ClientCall } from "../clients/client-call.ts";
+import { callMember, outcomeOfError, responseOf } from "../clients/wire.ts";
+import type { SimCluster } from "../members/sim-cluster.ts";
+import type { SimMember } from "../members/sim-member.ts";
+import { authState, checkError } from "../oracles/error-oracle.ts";
+import { keepAlive } from "../oracles/lease-oracle.ts";
+import type { Recorder } from "../oracles/recorder.ts";
+import type { SimWorld } from "../world/sim-world.ts";
 
 const THINK_MS_MEAN = 250;
 const FIRST_LEASE = 2_000_000n;

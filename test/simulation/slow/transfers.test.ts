@@ -8,7 +8,7 @@ import {
 } from "../../../src/api/index.ts";
 import { restorePorts } from "../../../src/member/restore/restore-ports.ts";
 import { long } from "../../support/marks.ts";
-import { CLIENT_CONTEXT, ClientCall } from "../client-call.ts";
+import { CLIENT_CONTEXT, ClientCall } from "../clients/client-call.ts";
 import { ALL_KEYS, simulate } from "../space/cluster.ts";
 
 const { test } = long;

@@ -8,11 +8,11 @@ import { METHODS } from "../../../src/server/quotas/testing/writes.ts";
 import { Bucket } from "../archive/bucket.ts";
 import { copyDirectory } from "../archive/disks.ts";
 import { expectNoViolation, runOnStage } from "../archive/stage-run.ts";
-import { ClientCall } from "../client-call.ts";
-import { initialClusterOf } from "../sim-cluster.ts";
-import { SimDisk } from "../sim-disk.ts";
-import { SimNetwork } from "../sim-network.ts";
-import { SupervisedMember } from "../supervised-member.ts";
+import { ClientCall } from "../clients/client-call.ts";
+import { initialClusterOf } from "../members/sim-cluster.ts";
+import { SupervisedMember } from "../members/supervised-member.ts";
+import { SimDisk } from "../world/sim-disk.ts";
+import { SimNetwork } from "../world/sim-network.ts";
 
 export const MIB = 2 ** 20;
 export const ALL_KEYS = { key: utf8("\0"), range_end: utf8("\0") };

@@ -1,6 +1,7 @@
 /** One run of two voters with a witness, which is a function of its seed. */
-import { drawAge } from "../age.ts";
+
 import { runOnStage, type StageRun, type StageRunOptions } from "../archive/stage-run.ts";
+import { drawAge } from "../members/age.ts";
 import { runRounds } from "./operator.ts";
 import { Pair } from "./pair.ts";
 

@@ -9,7 +9,7 @@ import { selectedResults, summarize } from "./summary.ts";
 
 test.each([
   ["src/raft/random-cluster.test.ts", "deterministic"],
-  ["test/simulation/member-crash.test.ts", "deterministic"],
+  ["test/simulation/scenarios/member-crash.test.ts", "deterministic"],
   ["src/cli/ctl/etcdctl-watch.test.ts", "processes"],
   ["build/executable.test.ts", "processes"],
   ["build/release/system-packages.test.ts", "processes"],
