@@ -65,6 +65,7 @@ test("the newest program is asked first, and a command delays its member", async
   programs.askForSuccessor();
   expect(newer.write).toHaveBeenLastCalledWith("orphaned\n");
   newer.emit("data", "replace\n");
+  (await attach("tool")).emit("close");
   expect(makeWay).not.toHaveBeenCalled();
   tool.emit("close");
   expect(older.write).toHaveBeenLastCalledWith("exiting 3000\n");

@@ -28,7 +28,7 @@ async function directory({ takesOver = false, isInMemory = false, isComplete = f
     "archive-takeover": takesOver,
     "in-memory": isInMemory,
   };
-  const policy = policyOf(config, { embedding: "opened" });
+  const policy = policyOf(config, { embedding: "opened", isRestart: true });
   const append = async (state) => {
     const end = await endOfTimeline(files, timeline);
     const wallMs = clock.wallMs();
@@ -78,6 +78,14 @@ test("a copy does not start while it cannot reach the archive", async () => {
   await expect(member.plan({ ...member.own, inode: "2" })).rejects.toThrow("is down");
 });
 
+test("a start for which calls are waiting gives a silent archive three seconds", async () => {
+  const member = await directory();
+  member.store.list = () => new Promise(() => {});
+  const startMs = member.clock.monotonicMs();
+  expect((await member.plan(member.own)).kind).toBe("restart");
+  expect(member.clock.monotonicMs() - startMs).toBeWithin(3000, 4000);
+});
+
 test("a copy has another inode, and a renamed directory the same", () => {
   using parent = mkdtempDisposableSync(`${tmpdir()}/cairn-inode-`);
   const [original, renamed, copy] = ["a", "b", "c"].map((name) => `${parent.path}/${name}`);
@@ -121,6 +129,7 @@ test("a directory remembers its last 16 timelines, and its copy none", () => {
     "19,18,17,16,15,14,13,12,11,9,8,7,6,5,4,3",
   );
   expect(withFormer({ ...ELSEWHERE, inode: "2" }, stored).former).toBeUndefined();
+  expect(withFormer(ELSEWHERE, { timeline: "without an ID", epoch: 0 }).former).toEqual([]);
 });
 
 test.each([
