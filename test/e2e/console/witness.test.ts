@@ -1,7 +1,7 @@
 // Tests what the console and doctor say about two members with a witness.
 
 import { expect, test } from "bun:test";
-import { renameSync } from "node:fs";
+import { rename, rm } from "node:fs/promises";
 import { cairnCommand } from "../../support/cairn-command.ts";
 import { ClusterProcesses, quickCluster } from "../../support/cluster/cluster-processes.ts";
 import { witnessDirectory } from "../../support/cluster/witness-store.ts";
@@ -110,10 +110,16 @@ describeInBrowser("the console of two members with a witness", (browser) => {
     await m2.kill();
     await tab.see("Only m1 can continue alone");
     const location = store.flag.replace("--witness=file://", "");
-    renameSync(location, `${location}.away`);
+    await rename(location, `${location}.away`);
     await tab.see(/^If the witness's location was unmounted or moved, put it back\. Otherwise/);
     await tab.checkView("pair-unmounted");
-    renameSync(`${location}.away`, location);
+    // The member keeps creating the directory again, as it would on a bare mount point.
+    const putBack = async () => {
+      await rm(location, { recursive: true, force: true });
+      await rename(`${location}.away`, location);
+      return true;
+    };
+    await until(() => putBack().catch(() => false));
     await tab.see(/Only m1 can continue alone.*the cluster accepts writes/);
   }, 180_000);
 });
