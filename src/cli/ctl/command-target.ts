@@ -53,7 +53,7 @@ export function commandTargetOf(
   return { variables, flags: { endpoints: resolve(address), ...login } };
 }
 
-/** Completes each command of `cairn ctl` in a piece of advice. A member's placeholder for its endpoints is filled in. */
+/** Completes each command of `cairn ctl` in a piece of advice, and fills in a member's placeholder for endpoints. */
 export function adviceFor(target: CommandTarget, advice: string): string {
   return advice.replace(new RegExp(PRINTED_COMMAND, "g"), (found) => {
     const command = found.replace(/ --endpoints URLS$/, "");

@@ -30,7 +30,7 @@ interface Change {
   after: KeyValue | undefined;
 }
 
-/** It needs neither the earlier state nor old history, because the restore's own writes can make a full store compact. */
+/** Reads each revision of another client at once, because the restore's own writes can make a full store compact. */
 export class ConcurrentWrites {
   readonly #session: Session;
   readonly #changes = new Map<string, Change>();
