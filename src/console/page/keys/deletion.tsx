@@ -111,10 +111,7 @@ export function PrefixDeletion({ name: prefix, onClose }: DeletionProps) {
             </p>
           )}
           {total > KEYS_MAX ? (
-            <Command
-              purpose={WAY_BACK_BY_COMMAND}
-              text={undeleteCommand(prefix, revision)}
-            />
+            <Command purpose={WAY_BACK_BY_COMMAND} text={undeleteCommand(prefix, revision)} />
           ) : (
             <p class="note">{locks.length > 0 ? WAY_BACK_BESIDE_LOCKS : WAY_BACK}</p>
           )}
