@@ -1,6 +1,8 @@
 import { expect } from "bun:test";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
+import { promoteCommand } from "../../../src/archive/index.ts";
+import { bucketVariables } from "../../../src/base/printed-command.ts";
 import { needs } from "../../support/marks.ts";
 import { repositoryDirectory } from "../../support/reference.ts";
 
@@ -156,5 +158,21 @@ needs("linux", "bash").test(
     const env = { PATH: process.env.PATH, DATA: join(repositoryDirectory, "src") };
     const { stderr } = Bun.spawnSync(["bash", "-c", program], { env });
     expect(String(stderr)).toContain("the cluster has a quorum");
+  },
+);
+
+needs("linux", "bash").test.each(["file:///archive", "s3://bucket/a", "gs://bucket/a"])(
+  "recover.sh promotes the timeline that a member has logged for %s",
+  (address) => {
+    const target = { address, variables: bucketVariables(address, {}) };
+    const LOG = `unless this cluster is a test copy, run: ${promoteCommand(target, "5a-0002")}`;
+    const program = `${allFunctions}
+      read_log() { echo "$LOG"; }
+      archive_command() { echo "$@"; }
+      ctl() { :; }
+      promote_timeline`;
+    const env = { PATH: process.env.PATH, LOG, ETCD_ARCHIVE: address };
+    const { stdout } = Bun.spawnSync(["bash", "-c", program], { env });
+    expect(String(stdout)).toBe(`archive promote ${address} --timeline 5a-0002\n`);
   },
 );
