@@ -3,5 +3,6 @@ export function shellWord(text: string): string {
   // Quotes do not keep control characters from the terminal, and a word with a dash may be taken
   // for an option.
   if (/^-|\p{C}/u.test(text)) return "NAME";
-  return /^[\w/.,:=@%+-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`;
+  // A final period or comma would look like the end of the command within a sentence.
+  return /^[\w/.,:=@%+-]*[\w/:=@%+-]$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`;
 }

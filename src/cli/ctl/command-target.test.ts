@@ -1,4 +1,5 @@
 import { expect, test } from "bun:test";
+import { shellWord } from "../../base/shell-word.ts";
 import { FlagSet } from "../args/index.ts";
 import { adviceFor, commandTargetOf } from "./command-target.ts";
 import { applyEnvironment } from "./environment-flags.ts";
@@ -68,4 +69,9 @@ test.each([
   ["cairn archive list URL", null],
 ])("the advice %p becomes %p", (advice, completed) => {
   expect(adviceFor({ flags: { endpoints: "a:1" } }, advice)).toBe(completed ?? advice);
+});
+
+test.each(["app.", "app,"])("the argument %p does not end a command", (prefix) => {
+  const advice = `Run: cairn ctl quota set ${shellWord(prefix)} SIZE`;
+  expect(adviceFor({ flags: { endpoints: "a:1" } }, advice)).toBe(`${advice} --endpoints a:1`);
 });
