@@ -1,5 +1,5 @@
 // Keys that share a lease in the source of a transfer, on a whole member in simulated time.
-import { expect, test } from "bun:test";
+import { expect, spyOn, test } from "bun:test";
 import { utf8, utf8Text } from "../../base/bytes.ts";
 import { MemberWorld } from "../../server/testing/member-world.ts";
 import {
@@ -173,4 +173,16 @@ test("a key that is alone on its lease gets its earlier deadline again", () =>
     await member.call("PUT", "/kv/a/4?ttl=9h", "other");
     await member.undelete("a/", revision);
     expect((await member.read("a/4")).expiry).toEqual(expiry);
+  }));
+
+test("an undelete does not list the keys of a remaining lease for each of its keys", () =>
+  withGroups(async (member) => {
+    const { lease } = await member.read("a/1");
+    for (let i = 0; i < 40; i++) await member.call("PUT", `/kv/c/${i}?lease=${lease}`, "v");
+    const { revision } = await member.read("c/39");
+    for (let i = 0; i < 40; i++) await member.call("DELETE", `/kv/c/${i}`);
+    const keysOfLease = spyOn(member.store, "keysOfLease");
+    expect((await member.undelete("c/", revision)).written).toBe(40);
+    expect((await member.read("c/9")).lease).toBe(lease);
+    expect(keysOfLease.mock.calls.length).toBeLessThan(40);
   }));
