@@ -223,6 +223,20 @@ withRelease.test.each(["leader", "follower"])(
   },
 );
 
+long.test("a running pair gets a witness by a rolling restart, and then fails over", async () => {
+  await using store = witnessDirectory();
+  const flags = [];
+  await using cluster = await start(flags);
+  const check = keepWriting(cluster);
+  flags.push(store.flag);
+  for (const member of cluster.members) {
+    await change(cluster, member, NEWER);
+    await cluster.waitHealthy();
+  }
+  await failOver(cluster, (await ready(cluster))[0]);
+  await check();
+});
+
 withRelease.test("a holder is upgraded and rolled back while its peer is dead", async () => {
   await using store = witnessDirectory();
   await using cluster = await start([store.flag], OLDER);
