@@ -55,3 +55,16 @@ test.each(["succeed", "fail"])(
     expect(proposedWithin(5)).toBe(0);
   },
 );
+
+test("a proposal that fails because the member abandons its database reads nothing", () => {
+  const [clock, proposer] = [new SimClock(), new RecordingProposer()];
+  const records = { isEmpty: () => false };
+  const expiry = new RecordExpiry({ records, proposer, clock });
+  expiry.noteRejection();
+  clock.advance(1000);
+  records.isEmpty = () => expect.unreachable();
+  proposer.waiters.pop().fail();
+  expiry.stop();
+  clock.advance(5000);
+  expect(proposer.proposed).toHaveLength(1);
+});

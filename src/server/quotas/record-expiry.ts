@@ -39,10 +39,13 @@ export class RecordExpiry {
     this.#timer?.cancel();
   }
 
+  /** Only the timer reads the records, because a proposal also fails when the database has become unusable. */
   #schedule(): void {
-    if (this.#commandsLeft > 0 && !this.#parts.records.isEmpty()) {
-      this.#timer = this.#parts.clock.setTimer(INTERVAL_MS, () => this.#propose());
-    } else this.#commandsLeft = 0;
+    if (this.#commandsLeft <= 0) return;
+    this.#timer = this.#parts.clock.setTimer(INTERVAL_MS, () => {
+      if (this.#parts.records.isEmpty()) this.#commandsLeft = 0;
+      else this.#propose();
+    });
   }
 
   /** Proposes a checkpoint of no leases, which every release applies without an effect. */
