@@ -41,10 +41,10 @@ function open() {
     background: new Background(clock),
   });
   /** Returns the context of the request's calls, or its error. */
-  function serve(authorization, signal) {
+  function serve(authorization, signal, others) {
     const request = {
       url: "http://a/",
-      headers: new Headers(authorization && { authorization }),
+      headers: new Headers({ ...(authorization && { authorization }), ...others }),
       signal,
     };
     return users
@@ -126,4 +126,19 @@ test("only errors of authentication ask the client for credentials", async () =>
   });
   expect((await failWith(errAuthNotEnabled)).login).toEqual({ user: null });
   expect((await failWith(errAuthFailed)).status).toBe(401);
+});
+
+test("a browser's password does not give way to the certificate of a proxy", async () => {
+  const { member, serve } = open();
+  const context = await serve(basic("ann:a:b"), undefined, { "sec-fetch-site": "same-origin" });
+  // Only a call without a token acts as the certificate's user.
+  expect(context).toMatchObject({ token: expect.any(String), login: { user: null } });
+  expect(context.token).not.toContain(btoa("ann:a:b"));
+  expect(member.logins).toBe(0);
+});
+
+test("a proxy logs a browser in with a password in Grpc-Metadata-Token", async () => {
+  const headers = { "sec-fetch-site": "same-origin", "grpc-metadata-token": basic("ann:a:b") };
+  const { login } = await open().serve(undefined, undefined, headers);
+  expect(login.user.name).toBe("ann");
 });

@@ -19,7 +19,7 @@ import {
   type VerifiedUser,
 } from "../../api/index.ts";
 import { base64Bytes, base64Text, utf8, utf8Text } from "../../base/bytes.ts";
-import { isFromBrowser } from "../browser.ts";
+import { BROWSER_PASSWORD, isFromBrowser } from "../browser.ts";
 import type { ConnectionInfo } from "../fetch/fetch-handler.ts";
 import { tokenOf } from "../json/index.ts";
 import { Refusal } from "./answers.ts";
@@ -82,7 +82,8 @@ export class Users {
         calls.reportFailure(routeOf(request), context, error);
       if (!UNKNOWN_CALLER.includes(error as EtcdError)) throw error;
       const [challenge, required] = isFromBrowser(request.headers) ? FOR_BROWSERS : FOR_PROGRAMS;
-      const text = error === errUserEmpty ? required : `${error}`.replace("etcdserver: ", "");
+      const lacksLogin = error === errUserEmpty || given === BROWSER_PASSWORD;
+      const text = lacksLogin ? required : `${error}`.replace("etcdserver: ", "");
       throw new Refusal(401, text, { "WWW-Authenticate": challenge });
     }
   }

@@ -101,5 +101,18 @@ describeInBrowser("the console with TLS", (browser) => {
     await tab.see("Authentication is enabled.");
     await addUser();
     expect(await tab.page.locator("textarea").inputValue()).toBe("unsaved");
+
+    // A proxy may add a password to each request, so that its visitors do not act as the certificate's user.
+    tab.allow(401);
+    const authorization = `Basic ${btoa("ann:word")}`;
+    const statuses = await tab.page.evaluate(async (authorization) => {
+      const init = { method: "POST", headers: { authorization }, body: '{"key":"YQ=="}' };
+      const responses = [
+        await fetch("/increment/a", { ...init, body: undefined }),
+        await fetch("/v3/kv/put", init),
+      ];
+      return responses.map(({ status }) => status);
+    }, authorization);
+    expect(statuses).toEqual([401, 401]);
   });
 });
