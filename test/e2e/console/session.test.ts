@@ -127,7 +127,7 @@ describeInBrowser("the console's users", (browser) => {
     await using tab = await openAs("tom", "");
     await endTokens(member.url, "tom", "word");
     await tab.see("Your session has ended.");
-    await tab.open("/keys?key=config/shop/banner");
+    await tab.open("/keys?key=config/shop/banner#fragment");
     await tab.logIn("ann", "word");
     await tab.page.locator(".value").waitFor();
     // A view that the previous user has seen is not passed on.

@@ -116,7 +116,7 @@ export function keepLogin(user: string, token: string): void {
   const id = sharedIdOf(user) ?? ownId ?? crypto.getRandomValues(new Uint32Array(2)).join();
   withSharedId(user, (key) => localStorage.setItem(key, id));
   if (adopt(user)) change({ id, user, token }, "open");
-  else startOver({ id, user, token }, location.href === unseenLink ? unseenLink : undefined);
+  else startOver({ id, user, token }, currentLink() === unseenLink ? unseenLink : undefined);
 }
 
 /** Continues as the user whom the member reports, as for a certificate. Starts over if the tab's state is another's. */
@@ -172,6 +172,11 @@ export function logOut(): void {
   startOver(null);
 }
 
+/** Omits the fragment, with which a page that replaces itself would only scroll. */
+function currentLink(): string {
+  return location.pathname + location.search;
+}
+
 function startOver(next: Login | null, address = addressOf("")): void {
   clearUserState();
   keepUserState("login", next);
@@ -195,7 +200,7 @@ export function guardSession(): void {
     if (history.state !== null && history.state !== id) goTo(addressOf(""), true);
     history.replaceState(id, "");
   };
-  if (history.state === null && session().login !== null) unseenLink = location.href;
+  if (history.state === null && session().login !== null) unseenLink = currentLink();
   checkEntry();
   addEventListener("popstate", checkEntry);
   // A page in the back/forward cache would miss a logout, so it is emptied, and loaded again if the user returns.
