@@ -1049,6 +1049,12 @@ test.each([
     /m2 cannot use the witness.*\nwitness risk Only m2 .*accepts writes.*Do not stop.* m2 until the witness works and m1/,
   ],
   [
+    "one of them has lost its leader",
+    { ...READY, leader: 0n },
+    READY,
+    /^(?!.*Either member can continue)/s,
+  ],
+  [
     "the survivor is about to take over",
     { ...READY, leader: 0n },
     null,
