@@ -2,6 +2,7 @@
  * Decides which pod a rollout replaces next. Kubernetes' own rolling update is unsafe for a StatefulSet with parallel
  * pod management, because it deletes a pod even while one with a lower ordinal is down.
  */
+import { majorityOf } from "../../base/majority.ts";
 
 export interface PodState {
   /** `empty` means that the member has never started, or says that it has no data. */
@@ -41,7 +42,7 @@ export function nextRolloutStep(rollout: Rollout): RolloutStep {
   if (down.length === 0) {
     return outdated.length === 0 ? { kind: "done" } : { kind: "evict", ordinal: outdated[0]! };
   }
-  const hasQuorum = down.length < replicas / 2;
+  const hasQuorum = replicas - down.length >= majorityOf(replicas);
   // With nothing left to replace, a member that is down for another reason must not fail the upgrade or its rollback.
   const isAwaited = (ordinal: number): boolean =>
     evicted.has(ordinal) || (!isStalled && (pods[ordinal]?.isStarting ?? true));
