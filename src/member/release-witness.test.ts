@@ -1,4 +1,4 @@
-import { expect, test } from "bun:test";
+import { expect, mock, test } from "bun:test";
 import { awaitWitnessRelease } from "./release-witness.ts";
 
 /** Returns when a stop continues, and whether it has warned. Each timer advances the clock at once. */
@@ -15,7 +15,7 @@ async function stop({ releasedMs = Infinity, removedMs = 0, connectedMs = 0, has
   const transport = { activeSinceMs: (id) => (id === 2n && nowMs >= connectedMs ? 0 : Number.NaN) };
   const logger = { info() {}, warn: () => (hasWarned = true) };
   const witness = {
-    stopClaiming() {},
+    stopClaiming: mock(),
     mayBeHolder: () => nowMs < releasedMs,
     isRemovingMarks: () => nowMs < removedMs,
   };
@@ -25,7 +25,9 @@ async function stop({ releasedMs = Infinity, removedMs = 0, connectedMs = 0, has
     node: { raft: { configuration: { voters: [1n, 2n] } } },
     options: { clock, transport, logger, electionTimeoutMs: 1000 },
   };
-  await awaitWitnessRelease(member, 14_000);
+  const released = awaitWitnessRelease(member, 14_000);
+  expect(witness.stopClaiming).toHaveBeenCalledTimes(hasWitness ? 1 : 0);
+  await released;
   return [nowMs, hasWarned];
 }
 

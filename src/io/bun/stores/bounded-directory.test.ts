@@ -4,8 +4,9 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { platformFiles } from "../platform/own-platform.ts";
 import { shareOfThreads } from "../thread-pool.ts";
-import { BoundedDirectory, WITNESS_LANE } from "./bounded-directory.ts";
+import { BoundedDirectory } from "./bounded-directory.ts";
 import { DirectoryStore } from "./directory-store.ts";
+import { openWitnessStore } from "./open-object-store.ts";
 
 const BYTES = new Uint8Array([1]);
 let root: string;
@@ -36,7 +37,7 @@ test("all stores of a process share their threads, and an aborted call never sta
 
 test("a witness does not wait for a hung archive, or keep its calls from timing out", async () => {
   const archive = new BoundedDirectory(`file://${root}`);
-  const witness = new BoundedDirectory(`file://${root}`, undefined, undefined, WITNESS_LANE);
+  const witness = openWitnessStore(`file://${root}`, "");
   await archive.create("a", BYTES, attemptOf());
   const mount = Promise.withResolvers();
   using _read = spyOn(DirectoryStore.prototype, "read").mockReturnValue(mount.promise);
