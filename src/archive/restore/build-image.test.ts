@@ -114,12 +114,13 @@ test("a long lease is restored only if it has keys, and has never had that of a 
   backup.put("session", "1", 10n);
   backup.put("workers/1", "1", 11n);
   backup.put("job/b", "", 11n);
+  backup.put("workers/2", "1", 11n);
   backup.put("job/12", "", 12n);
   backup.put("detached", "1", 13n);
   backup.put("detached", "2");
   backup.put("leader", "1", 15n);
   const summary = await cluster.prepare(backup);
-  expect(summary).toMatchObject({ keptLeases: 1, droppedLeases: 5, droppedKeys: 4 });
+  expect(summary).toMatchObject({ keptLeases: 1, droppedLeases: 5, droppedKeys: 5 });
   cluster.restore();
   expect(cluster.keys()).toEqual({ detached: "2", session: "1" });
   expect(cluster.machine.lessor.count()).toBe(1);

@@ -1,11 +1,17 @@
 // A rollback of an archive whose latest objects are corrupt, with the command that a member without data advises.
 
-import { afterAll, describe, expect, test } from "bun:test";
+import { afterAll, describe, expect, spyOn, test } from "bun:test";
 import * as fs from "node:fs";
 import { tmpdir } from "node:os";
 import { long } from "../../../test/support/marks.ts";
 import { mergedName } from "../../archive/format/names.ts";
-import { endOfTimeline, markCurrent, readCurrent, restoreDatabase } from "../../archive/index.ts";
+import {
+  ArchiveFiles,
+  endOfTimeline,
+  markCurrent,
+  readCurrent,
+  restoreDatabase,
+} from "../../archive/index.ts";
 import { restoreOptions } from "../../archive/testing/scripted-archive.ts";
 import { ScriptedCluster } from "../../archive/testing/scripted-cluster.ts";
 import { BunClock } from "../../io/bun/index.ts";
@@ -189,6 +195,15 @@ test("a rollback past a corrupt object names the later revisions, and what remai
   expect((await rollBack("--revision=2 --yes")).stdout).toMatch(
     /after revision 3 .* are lost, because .*03 is corrupt.*\nThey reach at least revision 5.*\nOther writes/,
   );
+});
+
+test("the undo of a rollback has the writes that were archived while it ran", async () => {
+  const { files, cluster } = await newArchive();
+  // The rollback has read the latest state when it prepares its first write.
+  using prepare = spyOn(ArchiveFiles.prototype, "prepare");
+  prepare.mockImplementationOnce(() => cluster.put("e"));
+  const { stdout } = await runLine(runArchive, `rollback ${files.store.url} --revision=2 --yes`);
+  expect((await runLine(runArchive, adviceIn(stdout))).stdout).toContain("(revision 6)");
 });
 
 test("an archive without any intact base gets no advice that would fail", async () => {

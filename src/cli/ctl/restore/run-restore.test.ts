@@ -11,6 +11,8 @@ const work = mkdtempSync(`${tmpdir()}/cairn-rebuild-`);
 const FROM = `--from=file://${work}/archive --at=3`;
 const SILENT = { write() {} };
 const SNAPSHOT = `--snapshot=${work}/snapshot.db`;
+const util = (words) =>
+  runUtility(words.split(" "), {}, { stdout: SILENT, stderr: SILENT }, new BunDisk());
 afterAll(() => rmSync(work, { recursive: true }));
 
 async function succeed(member, ...lines) {
@@ -77,8 +79,6 @@ test("a cluster that awaits a restore rejects a source that was never written to
 });
 
 test("a waiting cluster rejects its own raised revision, but takes another store without keys", async () => {
-  const util = (words) =>
-    runUtility(words.split(" "), {}, { stdout: SILENT, stderr: SILENT }, new BunDisk());
   await using other = await startControlMember();
   await succeed(other, `snapshot save ${work}/blank.db`, "put a 1", "del a");
   await succeed(other, `snapshot save ${work}/drained.db`);
@@ -94,6 +94,19 @@ test("a waiting cluster rejects its own raised revision, but takes another store
   const { stderr } = await member.run(`cairn restore ${own} --yes`);
   expect(stderr).toContain("no key was ever written");
   await succeed(member, `restore --snapshot=${work}/drained.db --yes`, "put a b");
+});
+
+test("a waiting cluster takes a source with keys that happens to have its revision", async () => {
+  await using other = await startControlMember();
+  await succeed(other, `snapshot save ${work}/before.db`, "put a 1");
+  await succeed(other, `snapshot save ${work}/after.db`);
+  const directory = `--data-dir=${work}/equal`;
+  expect(await util(`snapshot restore ${work}/before.db ${directory} --bump-revision=2`)).toBe(0);
+  await using member = await startControlMember(directory, "--await-restore");
+  for (const each of [other, member]) {
+    expect(await succeed(each, "endpoint status -w fields")).toContain('"Revision" : 2\n');
+  }
+  await succeed(member, `restore --snapshot=${work}/after.db --yes`, "put a b");
 });
 
 test("a server that restarts without --await-restore begins empty", async () => {
