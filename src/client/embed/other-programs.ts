@@ -35,6 +35,10 @@ export class OtherPrograms {
     });
   }
 
+  get hasMemberExited(): boolean {
+    return this.#isClosed;
+  }
+
   /** Returns false if the member's line is about something else. */
   receive(line: string): boolean {
     const [word, value] = line.split(" ", 2);

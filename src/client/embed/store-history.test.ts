@@ -6,7 +6,13 @@ import { StoreHistory } from "./store-history.ts";
 function storeBesideProgram() {
   const values = { "auto-compaction-mode": "periodic", "auto-compaction-retention": "0" };
   const history = new StoreHistory("store");
-  const others = { wantedMs: Number.POSITIVE_INFINITY, exclude: (work) => work() };
+  const failure = { message: "", count: 0 };
+  const exclude = (work) => {
+    // A member precedes each lock with the wishes of the other programs.
+    if (failure.count < 100) others.onChange();
+    return work();
+  };
+  const others = { wantedMs: Number.POSITIVE_INFINITY, exclude };
   history.follow(others);
   const open = async (value) => {
     const etcd = {
@@ -14,7 +20,11 @@ function storeBesideProgram() {
       settingList: async () => ({
         settings: Object.entries(values).map(([name, value]) => ({ name, value })),
       }),
-      settingSet: async ({ name, value }) => Object.assign(values, { [name]: value }),
+      async settingSet({ name, value }) {
+        if (failure.message === "") return Object.assign(values, { [name]: value });
+        failure.count++;
+        throw new Error(failure.message);
+      },
     };
     const kv = { etcd };
     history.countClient(value, 1);
@@ -30,7 +40,7 @@ function storeBesideProgram() {
     await setImmediate();
     return values["auto-compaction-retention"];
   };
-  return { open, retentionWith, values };
+  return { open, retentionWith, values, failure, others };
 }
 
 test("a refused history applies once, when the program that wants more has left", async () => {
@@ -51,4 +61,20 @@ test("it does not apply after its client was closed, or while a client wants mor
   await open("2h");
   await open("1h");
   expect(await retentionWith(0)).toBe("2h");
+});
+
+test.each([
+  ["is given up with a warning", false, "0"],
+  ["is left to the next member if this one has exited", true, "1h"],
+])("a refused history whose change fails %s", async (_, hasMemberExited, retention) => {
+  using warn = spyOn(console, "warn").mockReturnValue();
+  const { open, retentionWith, failure, others } = storeBesideProgram();
+  await open("1h");
+  failure.message = `no space (${retention})`;
+  if (hasMemberExited) Object.assign(others, { hasMemberExited, exclude: (work) => work() });
+  await retentionWith(0);
+  expect(failure.count).toBeWithin(1, 4);
+  expect(warn.mock.calls.join().includes(failure.message)).toBe(!hasMemberExited);
+  failure.message = "";
+  expect(await retentionWith(0)).toBe(retention);
 });

@@ -50,8 +50,11 @@ export class StoreHistory {
     others.onChange = () => {
       for (const [kv, history] of this.#refused) {
         if (msOf(history) !== this.wantedMs || others.wantedMs > this.wantedMs) continue;
-        // If the member exits meanwhile, the next one's connection tries again.
-        this.apply(kv, history, others).catch(() => {});
+        this.apply(kv, history, others).catch(({ message }: Error) => {
+          // The next member's connection tries again. This one must not, because each lock also calls `onChange`.
+          if (!others.hasMemberExited && this.#refused.delete(kv))
+            this.warnOfIgnored(history, message);
+        });
       }
     };
     others.onChange();
