@@ -13,6 +13,8 @@ import { directoryGarbageLimiter } from "./program-garbage.ts";
 
 /** Time after which a program that could not start the next member tries again. */
 const DECLINE_MS = 60_000;
+/** Number of those attempts for each call of `onError`, which is promised at most every ten minutes. */
+const ATTEMPTS_PER_REPORT = 10;
 /** This warning does not concern `cairn ctl`, which refuses the writes that would bypass an archive. */
 const ARCHIVE_OMITTED = '"msg":"starting without --archive';
 
@@ -87,13 +89,17 @@ function attachedMember(
     return closed;
   };
   let declinesUntilMs = 0;
+  let attemptCount = 0;
   const succeed = async (): Promise<void> => {
     if (clock.monotonicMs() < declinesUntilMs) return;
     declinesUntilMs = Number.POSITIVE_INFINITY;
-    if (!(await canSucceed(hasArchive, request)))
+    const isQuiet = attemptCount++ % ATTEMPTS_PER_REPORT > 0;
+    if (!(await canSucceed(hasArchive, isQuiet ? { ...request, report: () => true } : request)))
       declinesUntilMs = clock.monotonicMs() + DECLINE_MS;
     else if (!isReleased) void replace();
   };
+  // After a crash, a program from before the backups began may have been the first to restart the member.
+  if (request.isRestart && request.backup !== undefined && !hasArchive) void succeed();
   return {
     url,
     greeting,
