@@ -1,6 +1,11 @@
 // A member without a command line: it serves, tells its addresses, and leaves nothing behind.
-import { expect, test } from "bun:test";
+import { expect, spyOn, test } from "bun:test";
 import { join } from "node:path";
+import { setMarker } from "../storage/index.ts";
+import * as clusters from "./cluster/index.ts";
+import { policyOf } from "./policy.ts";
+import { prepareStart } from "./start-member.ts";
+import { archivedMember } from "./testing/archived-member.ts";
 
 const program = `
   const { startMember } = await import(${JSON.stringify(join(import.meta.dir, "index.ts"))});
@@ -23,4 +28,19 @@ const program = `
 test("a program with a member ends by itself once the member has stopped", () => {
   const run = Bun.spawnSync([process.execPath, "-e", program], { stderr: "inherit" });
   expect([run.stdout.toString(), run.exitCode]).toEqual(["200\nstopped\n", 0]);
+});
+
+test.each([
+  ["a new directory", true, "shared", false, false],
+  ["a directory that this release has created", true, "shared", true, true],
+  ["a directory of an earlier release", false, "shared", true, false],
+  ["a new server", false, undefined, false, false],
+])("%s limits its history: %p", async (_, expected, embedding, hasLog, isMarked) => {
+  using _log = spyOn(clusters, "hasLog").mockReturnValue(hasLog);
+  const { options, disk } = await archivedMember();
+  if (isMarked) setMarker(options.dataDirectory, "limitsHistory", disk);
+  const config = { archive: "", "data-dir": options.dataDirectory };
+  const environment = { config, options, peers: { settings: {} } };
+  const start = await prepareStart(environment, {}, policyOf(config, { embedding }));
+  expect(start.options.limitsHistory).toBe(expected);
 });

@@ -1,6 +1,6 @@
 // What a start passes on to the archiver and the witness of a whole member.
 
-import { expect, test } from "bun:test";
+import { expect, spyOn, test } from "bun:test";
 import { ArchiveFiles } from "../../archive/format/archive-files.ts";
 import { TEST_TOOLS } from "../../archive/testing/archived-log.ts";
 import { OPERATOR, ScriptedArchive } from "../../archive/testing/scripted-archive.ts";
@@ -16,6 +16,7 @@ import { policyOf } from "../policy.ts";
 import { RunningMember } from "../running-member.ts";
 import { makeConfig, noGivenFlags } from "../settings/index.ts";
 import { MemberArchive } from "./archive-member.ts";
+import * as inodes from "./directory-inode.ts";
 import { readEpoch } from "./epoch-file.ts";
 
 const ROUNDS_MAX = 50;
@@ -67,6 +68,17 @@ test.each([
   await runUntil(() => exits.length > 0);
   expect(readMarkers("/data", world.disk).isForkPending).toBe(keepsData);
   expect(epoch().takenOver === undefined).toBe(keepsData);
+});
+
+test.each([
+  ["a program's directory", "7", "opened"],
+  ["a server", undefined, undefined],
+])("%s records the inode that tells it from its copies: %p", async (_, inode, embedding) => {
+  using _inode = spyOn(inodes, "lastingInodeOf").mockReturnValue("7");
+  const { world, runUntil } = await startOn(new FaultStore(), { embedding });
+  const epoch = () => readEpoch(world.disk, "/data/member");
+  await runUntil(() => epoch() !== null);
+  expect(epoch().inode).toBe(inode);
 });
 
 test("a witness allows no failover until the archive has been read", async () => {
