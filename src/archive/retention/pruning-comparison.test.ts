@@ -11,7 +11,7 @@ import { runs, testSeed } from "../../io/testing/test-seed.ts";
 import { ArchiveFiles } from "../format/archive-files.ts";
 import { digestOf, ObjectKind } from "../format/envelope.ts";
 import { encodeBase, NO_FILE } from "../format/manifests.ts";
-import { baseName, logName, mergedName, partName, takeoverName } from "../format/names.ts";
+import { baseName, logName, mergedName, notesOf, partName, takeoverName } from "../format/names.ts";
 import { TEST_TOOLS } from "../testing/archived-log.ts";
 import { readTimeFilter, recordClockStep } from "../timeline/clock-steps.ts";
 import { wholeBase } from "../timeline/find-moment.ts";
@@ -143,7 +143,11 @@ async function prune(files, retentionMs, mayPostpone) {
   await pruner.pruneIfDue(TIMELINE, mayPostpone);
 }
 
-const namesOf = (store) => [...store.objects.keys()].filter((name) => name.startsWith(TIMELINE));
+/** Omits the notes of corruption, which depend on the objects that each side has happened to read. */
+const namesOf = (store) =>
+  [...store.objects.keys()].filter(
+    (name) => name.startsWith(TIMELINE) && !name.startsWith(notesOf(TIMELINE)),
+  );
 
 test.each(LISTING_KINDS)(
   "pruning removes what complete listings would (store: %s)",
