@@ -1,8 +1,10 @@
 // Passwords and tokens reach only the cluster that they are meant for, and never the output.
+
 import { afterAll, expect, test } from "bun:test";
 import { CertificateDirectory, makeAuthority } from "../../../test/support/certificates.ts";
 import { FlagSet } from "../args/index.ts";
 import { errUnscripted, startScriptedMember } from "../testing/scripted-member.ts";
+import { commandTargetOf } from "./command-target.ts";
 import { GLOBAL_FLAGS } from "./global-flags.ts";
 import { memberPage } from "./member-page.ts";
 import { restoreCommandLine } from "./restore/restore-text.ts";
@@ -44,9 +46,8 @@ test.each(SECRETS)("%s with %j is used, but not printed", async (flags, environm
   const script = echoing(tokens, errUnscripted);
   const { stdout, stderr } = await runScripted(`get a --debug ${flags}`, script, { environment });
   expect(tokens).toEqual(["secret"]);
-  expect(stdout + stderr + restoreCommandLine({ environment }, flagsOf(flags), 2)).not.toContain(
-    "secret",
-  );
+  const target = commandTargetOf({ environment }, flagsOf(flags));
+  expect(stdout + stderr + restoreCommandLine({ target }, 2)).not.toContain("secret");
 });
 
 test.each(SECRETS)(

@@ -34,4 +34,8 @@ test("a restore leaves a key alone that differs only by a renewal of its shared 
   for (let round = 0; round < 2; round++) await run(`restore --at ${revision} --yes`);
   expect(await run(`lease timetolive --keys ${lease}`)).toContain("a/2");
   expect(JSON.parse(await run("get a/2 -w json")).header.revision).toBe(revision + 2);
+  // A key that is alone on its lease gets its earlier deadline back.
+  const alone = JSON.parse(await run("put b v --ttl 1h -w json")).header.revision;
+  await run("put b v --ttl 9h");
+  expect(await run(`undelete b --at ${alone} --overwrite --yes`)).toContain("wrote 1 key");
 });
