@@ -32,9 +32,13 @@ function adviceFor(
   const loss = `without the writes after revision ${mark.revision} (${time})`;
   // Later users cannot be read either, so both commands would stop to ask for this flag.
   const state = `--timeline ${timeline} --entry ${mark.index} --with-users`;
-  const command = advisesRollback
-    ? archiveCommand(target, "cairn archive rollback", `${state} --yes`)
-    : archiveCommand(target, "cairn util restore --from", state);
-  const goal = advisesRollback ? "let a single member continue" : "restore the state";
-  return `To ${goal} ${loss}, including any changes of users, run: ${command}`;
+  if (advisesRollback) {
+    const rollback = archiveCommand(target, "cairn archive rollback", `${state} --yes`);
+    return `To let a single member continue ${loss}, including any changes of users, run: ${rollback}`;
+  }
+  const restore = archiveCommand(target, "cairn util restore --from", `${state} --data-dir DIR`);
+  return (
+    `In cairn ctl, --timeline ${timeline} --at ${mark.revision} selects the state ${loss}. ` +
+    `To restore it into a new directory, without later changes of users, run: ${restore}`
+  );
 }
