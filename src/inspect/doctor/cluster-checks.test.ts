@@ -473,6 +473,21 @@ const TROUBLES: [string, Partial<ClusterFacts>, [check: string, what: RegExp, re
       ],
     ],
     [
+      "a member's overview cannot tell a cut link from a crash",
+      {
+        members: [
+          member(1, leaderless),
+          ...[2, 3].map((id) => member(id, { ...down, isSeenFromPeer: true })),
+        ],
+        hasQuorum: false,
+      },
+      [
+        ["members", /m2 does not respond at its peer URL/, /^If it is running, fix the network/],
+        ["members", /m3 does not respond at its peer URL/, /^If it is running, fix the network/],
+        ["quorum", /lost quorum/, /recover-quorum/],
+      ],
+    ],
+    [
       "the majority is lost",
       { members: [member(1, leaderless), member(2, down), member(3, down)], hasQuorum: false },
       [

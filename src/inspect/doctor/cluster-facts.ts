@@ -14,6 +14,8 @@ export interface MemberFacts {
   readonly clientUrls: readonly string[];
   /** Null if it answers; else the reason why it does not. */
   readonly problem: string | null;
+  /** Whether `problem` concerns only the connection from another member, so that its clients may still reach it. */
+  readonly isSeenFromPeer?: boolean;
   /** What it waits for, if it runs but serves no requests. */
   readonly waiting?: Fact<Waiting>;
   /** Whether it has accepted a connection, but let a request time out. */

@@ -147,6 +147,7 @@ export class ClusterView {
       endpoint: clientUrls[0] ?? "",
       clientUrls,
       problem: isReachable ? null : `${config.name} has no connection to it`,
+      isSeenFromPeer: true,
       answer,
       report:
         answer === null
