@@ -28,6 +28,7 @@ test.each([
   ["", { ETCDCTL_ENDPOINTS: "b:1,a:1" }, "% --endpoints a:1,b:1"],
   ["--endpoints=a:1", { ...BACKUP, ...SERVICE, ETCDCTL_ENDPOINTS: "b:1" }, "% --endpoints a:1"],
   ["--endpoints=a:1", DISCOVERY, "% --endpoints a:1"],
+  ["", { ETCDCTL_ENDPOINTS: "a:1", ETCDCTL_DISCOVERY_SRV: "" }, "% --endpoints a:1"],
   ["", DISCOVERY, "ETCDCTL_DISCOVERY_SRV=example.com ETCDCTL_DISCOVERY_SRV_NAME= %"],
   ["--endpoints=./store", SERVICE, `% --endpoints ${HERE}/store`],
   [

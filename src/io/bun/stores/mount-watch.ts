@@ -59,8 +59,8 @@ export class MountWatch {
   async #failIfEmpty(): Promise<void> {
     if ((await readdir(this.#paths[0]!).catch(nullIfNotFound))?.length) return;
     const message =
-      "the directory is empty and is now on a different file system; mount the " +
-      "original file system again, or choose another directory for a new archive";
+      "the directory is empty or missing, and may now be on a different file system; " +
+      "mount the original file system again, put the directory back, or choose another one";
     throw Object.assign(new Error(message), { code: "ESTALE" });
   }
 }
