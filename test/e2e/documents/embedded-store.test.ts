@@ -1,6 +1,6 @@
 // The guides to embedding and Lambda show what their commands print, and their server runs as it stands.
 import { afterEach, beforeEach, expect } from "bun:test";
-import { rmSync, writeFileSync } from "node:fs";
+import { readFileSync, rmSync, writeFileSync } from "node:fs";
 import { startMember } from "../../../src/client/embed/index.ts";
 import { WAIT_MS } from "../../support/limits.ts";
 import { long } from "../../support/marks.ts";
@@ -72,7 +72,9 @@ long.test("a directory takes its archive back, and keeps the writes of both side
   await site.write("store", { archive }, { both: "1" });
   await site.write("store", { archive: "none" }, { both: "own", own: "unarchived" });
   await site.write("laptop", { archive, archiveTakeover: true }, { both: "other", other: "2" });
-  expect(await failureOf(site.open("store", { archive }))).toMatch(/took over.*archive back/);
+  expect(await failureOf(site.open("store", { archive }))).toMatch(
+    /continued without.*archive back/,
+  );
   const script = blocksIn("sh", GUIDE).find((block) => block.includes("own.ndjson"));
   const { code, stderr } = await runProgram({
     cmd: ["sh", "-ec", script.replaceAll("node_modules/.bin", `${repositoryDirectory}/dist`)],
@@ -85,7 +87,10 @@ long.test("a directory takes its archive back, and keeps the writes of both side
     limitMs: WAIT_MS,
   });
   expect(code, stderr).toBe(0);
-  expect(await site.write("store", { archive })).toBe("both=own,other=2,own=unarchived");
+  expect(await site.write("store", { archive })).toBe("both=other,other=2,own=unarchived");
+  const saved = (name) => readFileSync(site.locate(`${name}.ndjson`), "utf8");
+  expect(saved("own")).toContain('"key":"both","value":"own"');
+  expect(saved("archived")).toContain('"key":"both","value":"other"');
   expect(await site.ctl(archive, "get own")).toContain("unarchived");
 });
 
