@@ -51,7 +51,10 @@ test("only a program that can continue the backups succeeds another", async () =
   expect(await canSucceed(true, {})).toBe(false);
   expect(await canSucceed(true, { backup: OWN, report })).toBe(true);
   expect(check.mock.calls).toMatchObject([
-    [{ archive: OWN.archive, flags: { "archive-key-file": "/keys" } }, { isRestart: false }],
+    [
+      { archive: OWN.archive, flags: { "archive-key-file": "/keys", "archive-sync": false } },
+      { isRestart: false },
+    ],
   ]);
   expect(release).toHaveBeenCalledTimes(1);
   check.mockRejectedValue(new Error("denied"));

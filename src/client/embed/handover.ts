@@ -64,10 +64,14 @@ export function checkCanStart(request: StartRequest): void {
   }
 }
 
-/** Throws unless this program may write to its archive. The member of a bucket checks that, and then awaits a call. */
+/**
+ * Throws unless this program may write to its archive, and has the keys of its latest objects. A member in memory
+ * checks that, and then awaits a call.
+ */
 async function checkAccess({ backup, historyMs }: StartRequest): Promise<void> {
   if (backup === undefined) return;
-  const settings = { archive: backup.archive, flags: { "archive-key-file": backup.keyFile } };
+  const flags = { "archive-key-file": backup.keyFile, "archive-sync": false };
+  const settings = { archive: backup.archive, flags };
   const untilMs = clock.monotonicMs() + CHECK_MS;
   const isAwaited = (): boolean => clock.monotonicMs() < untilMs;
   // The caller reports the failure, so the warnings that precede it are dropped.

@@ -2,7 +2,7 @@
 import { expect, spyOn, test } from "bun:test";
 import { cpSync, mkdirSync, mkdtempDisposableSync, renameSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { WriterState } from "../../archive/index.ts";
+import { MissingKey, WriterState } from "../../archive/index.ts";
 import { appendObject, endOfTimeline } from "../../archive/timeline/timeline-end.ts";
 import { ObjectStoreError } from "../../io/index.ts";
 import { RecordingLogger } from "../../io/testing/recording-logger.ts";
@@ -41,6 +41,7 @@ async function directory({ takesOver = false, isInMemory = false, isComplete = f
     own,
     logger,
     append,
+    takeover,
     /** Returns the plan of a start with a log. */
     async plan(epoch, more = {}) {
       using _inode = spyOn(inodes, "lastingInodeOf").mockReturnValue("1");
@@ -99,13 +100,45 @@ test("a copy has another inode, and a renamed directory the same", () => {
   expect(inodes.lastingInodeOf("/proc")).toBeUndefined();
 });
 
-test("the former owner learns who has taken over, and how to keep both sides' writes", async () => {
+// A takeover and a restart of the original look the same in the archive.
+test("a directory that is behind learns who has written since, and first what a copy does", async () => {
   const member = await directory();
   await member.takeOver();
   await member.append(WriterState.running);
   expect((await member.plan(member.own)).reason).toMatch(
-    /laptop took over .* at \d{4}-.*--endpoints \/data .*Take an archive back/,
+    /last started on laptop at \d{4}-[^ ]* If .* copy.*"none".*--endpoints \/data .*Take an archive back/,
   );
+});
+
+/** Makes the latest object of the archive need a key that is not given. */
+function encryptEnd({ store }) {
+  const read = store.read.bind(store);
+  const last = [...store.objects.keys()].findLast((name) => name.includes("/log/"));
+  store.read = (name) =>
+    name === last ? Promise.reject(new MissingKey("no key", ": use a flag")) : read(name);
+}
+
+test.each([
+  ["a successor needs the key of the latest object", false, /^[^:]*: no key\. .*archiveKeyFile/],
+  ["a bucket's store does not read its log before the first call", true, /^checked$/],
+])("%s", async (_, isSynced, outcome) => {
+  const member = await directory();
+  const config = { archive: "a", "archive-sync": isSynced, "in-memory": true };
+  const policy = policyOf(config, { embedding: "opened", firstCall() {} });
+  const takeover = new Takeover(member.files, member.options, policy);
+  const check = () =>
+    member.finish(takeover.carryOut({ kind: "check-access" }, { isSynced, epoch: null }));
+  expect((await check()).claim).toBe("checked");
+  encryptEnd(member);
+  expect(await check().then(({ claim }) => claim, String)).toMatch(outcome);
+});
+
+test("a directory without the key names the option of open", async () => {
+  const member = await directory();
+  encryptEnd(member);
+  const facts = { epoch: member.own, database: { appliedIndex: 3 } };
+  const start = member.takeover.carryOut({ kind: "inspect", fact: "comparison" }, facts);
+  await expect(member.finish(start)).rejects.toThrow(/no key\. .*archiveKeyFile/);
 });
 
 test.each([
@@ -137,11 +170,14 @@ test.each([
   [15_000, false],
 ])("an empty directory takes over %d ms after a stop, and waits: %p", async (ageMs, waits) => {
   const member = await directory({ takesOver: true });
+  // The last write came ten seconds before the stop.
+  const lastWrite = `revision 3 (${new Date(member.clock.wallMs() - 10_000).toISOString()})`;
   member.clock.advance(ageMs);
   const startMs = member.clock.monotonicMs();
   await member.restoreEmpty();
   expect(member.clock.monotonicMs() - startMs >= 15_000).toBe(waits);
   expect(member.logger.messages()).toContainEqual(expect.stringContaining("taken its archive"));
+  expect(member.logger.messages()).toContainEqual(expect.stringContaining(lastWrite));
   // Its next start must not depend on the bucket.
   expect(readEpoch(member.disk, MEMBER_DIRECTORY).needsArchive).toBe(false);
 });

@@ -142,6 +142,25 @@ long.needs("linux").describe("a deploy", () => {
     await current.end();
   });
 
+  test.each(["", "a"])("that adds a key to %p is aborted", async (letters) => {
+    await using machine = new Machine();
+    const withKeys = (letters) => {
+      if (letters === "") return { archive };
+      const archiveKeyFile = `${machine.folder}/keys-${letters}`;
+      const lines = [...letters].map((letter) => `${btoa(letter.repeat(32))}\n`);
+      writeFileSync(archiveKeyFile, lines.join(""), { mode: 0o600 });
+      return { archive, archiveKeyFile };
+    };
+    const old = await machine.serve(withKeys(letters));
+    const aborted = await machine.open(withKeys(`${letters}b`));
+    const members = membersOf(machine.store);
+    await exit(aborted);
+    await until(() => /earlier program: .*archiveKeyFile/.test(old.errors));
+    await expect(machine.open(withKeys(letters))).rejects.toThrow("archiveKeyFile");
+    expect(membersOf(machine.store)).toEqual(members);
+    await old.end();
+  });
+
   test("with a mistyped archive warns, and is rolled back", async () => {
     await using machine = new Machine();
     const old = await machine.serve({ archive });
