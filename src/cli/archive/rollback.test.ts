@@ -211,3 +211,10 @@ test("an archive without any intact base gets no advice that would fail", async 
   archive.spoil(/part\//, flip);
   expect(await archive.start()).toEndWith("its checksum does not match");
 });
+
+test("a start needs no rollback if the objects of a corrupt merged file still exist", async () => {
+  const archive = await newArchive("");
+  await archive.merge();
+  archive.spoil(/merged\//, truncate);
+  expect(await archive.start()).toBe(5);
+});
