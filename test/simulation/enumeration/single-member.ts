@@ -119,6 +119,7 @@ function decide(state: State, disk: Disk | null, { isForced = false, founderCoun
     isForced,
     isSynced,
     allowsTakeover,
+    mayChangeArchive: true,
     epoch: disk && {
       timeline: disk.timeline,
       epoch: disk.epoch,

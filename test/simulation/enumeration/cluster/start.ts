@@ -84,6 +84,7 @@ function decide(state: State, machine: Machine, isForced: boolean) {
     isSelfManaged,
     isForced,
     allowsTakeover: true,
+    mayChangeArchive: true,
     hasLog: disk !== null,
     epoch: disk?.own ?? null,
     stopRecord: disk?.hasStopRecord ? "record" : null,
