@@ -74,6 +74,8 @@ describeInBrowser("the console's status", (browser) => {
     tab.allow(503, 504);
     await tab.open("");
     await see("Recent activity");
+    // A member that has not committed its own publication treats every caller as anonymous after a restart.
+    await cluster.settle();
     for (const member of cluster.members) await member.kill();
     await see("This page cannot reach m1");
     cluster.restart(m1);
