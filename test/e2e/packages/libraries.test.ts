@@ -66,7 +66,8 @@ test("both builds have the same exports and recognize each other's errors", asyn
   for (const name of names) {
     const error = new required[name]("message");
     const matches = names.filter((other) => error instanceof imported[other]);
-    expect(new Set(matches)).toEqual(new Set([name, "KvError"]));
+    // A bad cursor is a bad argument, so its error is a TypeError.
+    expect(new Set(matches)).toEqual(new Set([name, name === "CursorError" ? name : "KvError"]));
   }
   class Own extends imported.KvError {}
   expect(new required.KvError("FAILED", "") instanceof Own).toBe(false);

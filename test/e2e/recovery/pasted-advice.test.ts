@@ -2,11 +2,17 @@
 
 import { expect } from "bun:test";
 import { PRINTED_COMMAND } from "../../../src/base/printed-command.ts";
+import { shellWord } from "../../../src/base/shell-word.ts";
+import { cairnBinary } from "../../support/cairn-command.ts";
 import { long } from "../../support/marks.ts";
 import { Operator, start } from "../member/doctor-operator.ts";
 
 const FILL = "for n in 1 2 3 4 5; do cairn ctl put key$n $n; done";
 const STATE = "cairn ctl get --from-key a --rev=2; cairn ctl get --from-key a -w json";
+
+/** Runs the executable under the name that the commands have, instead of as etcdctl. */
+const paste = (operator, commands) =>
+  operator.do(`cairn() { ${shellWord(cairnBinary())} "$@"; }\n${commands}`);
 
 async function withStores(flagsOf, work) {
   await using staging = await start(1, flagsOf);
@@ -27,7 +33,7 @@ long.test.concurrent.each([
     expect(await own.do("cairn ctl get --from-key a")).toBe("key1\n1\n");
     const [, resume = "true"] = /continue it with: (.*)/.exec(output) ?? [];
     const [, undo] = /To undo the restore, run: (.*)/.exec(output);
-    await other.do(`${resume}\nexport ETCDCTL_DISCOVERY_SRV=production.invalid\n${undo} --yes`);
+    await paste(other, `${resume}\nexport ETCDCTL_DISCOVERY_SRV=production.invalid\n${undo} --yes`);
     expect(await own.do("cairn ctl get --from-key key4")).toBe("key4\n4\nkey5\n5\n");
   }),
 );
@@ -42,7 +48,12 @@ long.test.concurrent("the remedies of doctor repair its own store", () =>
         await own.command(/./, `cairn ctl ${name}`);
         const { stdout } = await own.try("cairn ctl doctor");
         const commands = stdout.match(new RegExp(PRINTED_COMMAND, "gm"));
-        ran.push(await other.do(commands.find((each) => each.startsWith(`cairn ctl ${name}`))));
+        ran.push(
+          await paste(
+            other,
+            commands.find((each) => each.startsWith(`cairn ctl ${name}`)),
+          ),
+        );
       }
       expect(ran[0]).toContain("compacted revision");
       await own.do("cairn ctl put big small");
