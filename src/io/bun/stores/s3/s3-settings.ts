@@ -18,6 +18,8 @@ const DOMAINS = [
   ["", "amazonaws.com"],
 ] as const;
 const ENCRYPTION_MODES = ["AES256", "aws:kms", "aws:kms:dsse"];
+/** Variables of other S3 clients. Ignoring one would send the data and the credentials to AWS instead of its server. */
+const UNREAD_ENDPOINTS = ["S3_ENDPOINT", "AWS_ENDPOINT"];
 
 export interface S3Settings {
   readonly region: string;
@@ -44,12 +46,13 @@ export function s3Settings(
     settings.region ||
     "us-east-1";
   const configured = environment.AWS_ENDPOINT_URL_S3 || environment.AWS_ENDPOINT_URL || ofProfile;
-  const custom =
-    endpointFlag ||
-    (!isOn("ignore_configured_endpoint_urls") && configured) ||
-    // Release 0.2.0 accepted these two variables of the runtime's S3 client.
-    environment.S3_ENDPOINT ||
-    environment.AWS_ENDPOINT;
+  const ignoresConfigured = isOn("ignore_configured_endpoint_urls");
+  const custom = endpointFlag || (!ignoresConfigured && configured);
+  const unread = UNREAD_ENDPOINTS.find((name) => environment[name]);
+  if (!custom && unread !== undefined) {
+    const replacement = ignoresConfigured ? "--archive-endpoint" : "AWS_ENDPOINT_URL_S3";
+    return `cairn does not read ${unread}: set ${replacement} to its value, or unset it if the bucket is in AWS`;
+  }
   if (custom instanceof Error)
     return `cannot use the endpoint of the AWS profile: ${custom.message}`;
   if (!custom && !/^[\w-]+$/.test(region)) return `"${region}" is not an AWS region`;
