@@ -80,8 +80,7 @@ export function isBindable(text: string): boolean {
   const url = parseFlagUrl(text);
   if ("failure" in url) return false;
   if (url.scheme.startsWith("unix") || url.host === "localhost") return true;
-  // etcd rejects leading zeros in IPv4 addresses, but earlier releases accepted them.
-  return isIP(url.host.replace(/(^|\.)0+(?=\d)/g, "$1")) !== 0;
+  return isIP(url.host) !== 0;
 }
 
 /**
