@@ -93,7 +93,6 @@ type ReadLevel = (prefix: Uint8Array) => Promise<Level>;
 async function levelReader(session: Session, request: TreeRequest): Promise<ReadLevel> {
   const { limit, revision, separator } = request;
   let query = `tree&limit=${limit}${revision === 0 ? "" : `&revision=${revision}`}`;
-  // Older members reject this parameter, and are then asked over gRPC.
   if (separator !== "/") query += `&separator=${encodeURIComponent(separator)}`;
   const pathOf = (prefix: Uint8Array): string => {
     // In the path, `fetch` would resolve the dots of a prefix such as "x/../".

@@ -73,15 +73,13 @@ const archiveOfEach = each(
   },
 );
 
-/** Returns the archive's lag as the leader reports it. The other members of release 0.15.0 report 0. */
+/** Returns the archive's lag, which only a leader reports. */
 export function archiveLagSeconds({ members }: ClusterFacts): Fact<number> {
-  const lags = members.flatMap(({ id, report }) =>
-    report?.leader === id ? (report.archive?.lagSeconds ?? []) : [],
-  );
+  const lags = members.flatMap(({ report }) => report?.archive?.lagSeconds ?? []);
   return lags.length === 0 ? UNKNOWN : Math.max(...lags);
 }
 
-/** A member of an earlier release does not report the kind of the failure. */
+/** `failure` is undefined if the caller may not read the member's diagnostics. */
 function restoreTestFinding(failure: string | null | undefined, name: string): Finding {
   if (failure === "resources") {
     return {

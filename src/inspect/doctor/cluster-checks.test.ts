@@ -1191,7 +1191,6 @@ test.each([
 test.each([
   ["among working members", [{}, {}, { isDiskFull: true }], ["risk"]],
   ["of an impaired member", [{}, {}, { isDiskFull: true, isImpaired: true }], ["fault"]],
-  ["of a member that is behind", [{}, {}, { isDiskFull: true, isBehind: true }], ["fault"]],
   ["of a quorum", [{}, { isDiskFull: true }, { isDiskFull: true }], ["fault", "fault"]],
 ])("the severity of a full disk %s", (_, reports, severities) => {
   const members = reports.map((each, at) => member(at + 1, { report: { ...REPORT, ...each } }));
@@ -1325,9 +1324,16 @@ test.each([
 
 test.each([
   ["the leader reports it", 7, [member(1), member(2, { report: lagging(7) })]],
-  ["only followers of release 0.15.0 report 0", undefined, [member(1, { report: lagging(0) })]],
   ["the leader has just stepped down", undefined, [member(2, { report: lagging(undefined) })]],
-  ["the quorum is lost", undefined, [member(1, leaderless), member(2, down), member(3, down)]],
+  [
+    "the quorum is lost",
+    undefined,
+    [
+      member(1, { report: { ...lagging(undefined), leader: 0n } }),
+      member(2, down),
+      member(3, down),
+    ],
+  ],
 ])("if %s, the lag of the archive is %p", (_, expected, members) => {
   const facts = cluster({ members });
   expect(archiveLagSeconds(facts)).toBe(expected);

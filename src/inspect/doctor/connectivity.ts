@@ -83,6 +83,6 @@ export function hasJustStarted({ report }: MemberFacts): boolean {
 /** Returns whether a member calls itself impaired or cannot use a leader, although enough members run. */
 export function isImpaired({ report }: MemberFacts, facts: ClusterFacts): boolean {
   if (report === null || runningVoterCount(facts) < quorumSize(facts)) return false;
-  const { leader, isCutOff, failsWrites, isImpaired: verdict = report.isBehind } = report;
+  const { leader, isCutOff, failsWrites, isImpaired: verdict } = report;
   return verdict === true || leader === 0n || isCutOff === true || failsWrites === true;
 }

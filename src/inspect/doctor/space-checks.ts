@@ -53,7 +53,7 @@ function wasCompactedWhenFull(report: MemberReport, facts: ClusterFacts): boolea
   return facts.nowMs - (report.compactedWhenFullSeconds ?? 0) * 1000 < COMPACTION_REPORT_MS;
 }
 
-/** Only the member that raised an alarm can compact and disarm it. Older members do not report the setting. */
+/** Only the member that raised an alarm can compact and disarm it. Only root gets the setting. */
 function compactsWhenFull(report: MemberReport, facts: ClusterFacts): boolean {
   const value = settingOf(report, "compact-when-full");
   if (value !== undefined) return value === "true";

@@ -7,7 +7,7 @@ import type { EdgeParts } from "../network/edge-parts.ts";
 const REQUEST = "exit-notice";
 const REASON_BYTES_MAX = 600;
 
-/** Writes the notice to the open connections, and waits for nothing. Older releases ignore it. */
+/** Writes the notice to the open connections, and waits for nothing. */
 export function sendExitNotice({ state, options: { transport } }: Member, reason: string): void {
   const body = utf8(reason).subarray(0, REASON_BYTES_MAX);
   for (const { id } of state.membership.members())

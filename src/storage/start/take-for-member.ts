@@ -80,9 +80,7 @@ export function takeForMember(
 function isHeldForTool({ disk, dataDirectory, limitsLockWait }: LockOptions): boolean {
   if (!limitsLockWait) return false;
   try {
-    const url = readTextFile(disk, `${dataDirectory}/${ENDPOINT_FILE}`).trim();
-    // Release 0.8.0 leaves the file empty.
-    return url === "" || url.endsWith(TOOL_SUFFIX);
+    return readTextFile(disk, `${dataDirectory}/${ENDPOINT_FILE}`).trim().endsWith(TOOL_SUFFIX);
   } catch {
     return false;
   }
