@@ -74,7 +74,8 @@ export class TransactionRetries {
     this.claim = used;
     this.#suspectedKey = suspectedKey;
     if (priorityMs === undefined) return;
-    // Priority is no help against other clients or plain puts, so it rests twice as long after each failure.
+    // Priority holds back only this client's transactions. If the attempt still had a conflict, the cause is another
+    // client or a plain put, so later attempts do not ask for priority during a pause that doubles each time.
     const nowMs = this.#nowMs();
     this.#restEndMs = nowMs + (nowMs - priorityMs) * 2 ** ++this.#lostPriorities;
   }

@@ -2,7 +2,9 @@ import { afterEach, expect, spyOn, test } from "bun:test";
 import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { setImmediate as nextTurn } from "node:timers/promises";
 import { gunzipSync } from "node:zlib";
+import { until } from "../../../../test/support/until.ts";
 import { platformFiles } from "../platform/own-platform.ts";
 import { type LogRotation, RotatingFile } from "./rotating-file.ts";
 
@@ -36,7 +38,7 @@ function newLog(rotation: Partial<LogRotation>, present: Readonly<Record<string,
 test("a full file is renamed by the time, and no line is cut or lost", async () => {
   const { file, names, read } = newLog({}, { "m.log": "before\n" });
   for (const line of ["one\n", "two\n", "three\n", "a very long line\n", "end\n"]) file.write(line);
-  await file.tidied();
+  await nextTurn();
   const found = names();
   expect(found[0]).toBe("m-2026-01-31T12-00-00.000.log");
   const text = found.map((name) => read(name).toString());
@@ -46,18 +48,18 @@ test("a full file is renamed by the time, and no line is cut or lost", async () 
 test("backups beyond a number, or an age, are removed; other files stay", async () => {
   const present = { "m-notes.log": "", "other.log": "", "m-2026-01-01T00-00-00.000.log.gz": "" };
   const { clock, file, names } = newLog({ backupsMax: 2, ageDaysMax: 10 }, present);
-  await file.tidied();
+  await nextTurn();
   expect(names()).toEqual(["m-notes.log", "m.log", "other.log"]);
   for (let day = 0; day < 5; day++) {
     clock.wallMs = BEGIN_MS + day * DAY_MS;
     file.write("0123456789");
-    await file.tidied();
+    await nextTurn();
   }
   const backups = ["m-2026-02-03T12-00-00.000.log", "m-2026-02-04T12-00-00.000.log"];
   expect(names()).toEqual([...backups, "m-notes.log", "m.log", "other.log"]);
   clock.wallMs += 9.5 * DAY_MS;
   file.write("0123456789");
-  await file.tidied();
+  await nextTurn();
   expect(names()).toEqual([
     ...["m-2026-02-04T12-00-00.000.log", "m-2026-02-14T00-00-00.000.log"],
     ...["m-notes.log", "m.log", "other.log"],
@@ -67,10 +69,9 @@ test("backups beyond a number, or an age, are removed; other files stay", async 
 test("backups are compressed and whole", async () => {
   const { file, names, read } = newLog({ isCompressed: true });
   for (let i = 0; i < 20; i++) file.write(`line ${i + 10}\n`);
-  await file.tidied();
+  await until(() => names().every((name) => name === "m.log" || name.endsWith(".log.gz")));
   const backups = names().filter((name) => name !== "m.log");
   expect(backups).toHaveLength(19);
-  expect(backups.every((name) => name.endsWith(".log.gz"))).toBe(true);
   expect(gunzipSync(read(backups[0]!)).toString()).toBe("line 10\n");
 });
 
@@ -84,9 +85,8 @@ test("a backup is kept while its compressed copy is not durable", async () => {
     done(null);
   });
   for (const line of ["line 10\n", "line 11\n"]) file.write(line);
-  await file.tidied();
+  await until(() => plainBackups().length === 0);
   expect(keptAtSync).toEqual([1]);
-  expect(plainBackups()).toEqual([]);
 });
 
 test("a disk that takes a part of the lines keeps none of them", () => {

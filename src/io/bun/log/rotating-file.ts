@@ -82,11 +82,6 @@ export class RotatingFile {
     if (bytes > 0 && file.isFile()) fs.ftruncateSync(this.#descriptor, file.size - bytes);
   }
 
-  /** Resolves when all backups are as they should be. */
-  async tidied(): Promise<void> {
-    while (this.#tidying !== null) await this.#tidying;
-  }
-
   #rotate(): void {
     const { mode } = fs.fstatSync(this.#descriptor);
     fs.renameSync(this.#path, this.#newBackupPath());
