@@ -66,7 +66,7 @@ export const clusterDivergences: readonly Divergence[] = [
     topic: "A first member without its data, whose `--initial-cluster` lists only itself",
     etcd: "May catch up under its old ID",
     cairn:
-      "[Exits](offline-recovery.md#a-first-member-without-its-data) when a former peer connects",
+      "[Exits](recovery.md#a-first-member-without-its-data) when a former peer connects",
   },
   {
     id: "force-new-cluster-whole-log",
@@ -75,8 +75,8 @@ export const clusterDivergences: readonly Divergence[] = [
     etcd: "Drops the log entries after this member's commit index, and reuses revisions",
     cairn:
       "Keeps the entries, because they may be acknowledged writes. If the other voters were a majority, " +
-      "it [raises the revision and compacts](offline-recovery.md#revisions-after-a-recovery). " +
-      "A [forgotten flag](offline-recovery.md#force-a-new-cluster) is refused",
+      "it [raises the revision and compacts](recovery.md#revisions-after-a-recovery). " +
+      "A [forgotten flag](recovery.md#force-a-new-cluster) is refused",
   },
   {
     id: "last-voter",
