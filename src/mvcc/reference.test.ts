@@ -87,7 +87,7 @@ async function expectEqualHashes(etcd: Member, store: Store, database: Database)
       expect(theirs.message).toContain(text[ours]);
       continue;
     }
-    // etcd hashes the leftovers of its sweep where nothing lives (docs/internals/divergence.md).
+    // etcd hashes the leftovers of its sweep where nothing lives (docs/reference/divergence.md).
     const livesNothing = store.count(EVERYTHING, EVERYTHING, revision) === 0;
     const isTheirOwn = livesNothing && ours.compactRevision > 0 && theirs.hash !== ours.hash;
     expect([revision, ours.hash, ours.compactRevision]).toEqual([

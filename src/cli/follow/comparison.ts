@@ -28,7 +28,7 @@ const ENTRY_POLL_MS = 5;
 
 /**
  * Key range of all keys. etcd's hash of a revision without living keys depends on the progress of a
- * compaction (docs/internals/divergence.md), so such revisions are compared by
+ * compaction (docs/reference/divergence.md), so such revisions are compared by
  * their number of keys.
  */
 const ZERO = Uint8Array.of(0);

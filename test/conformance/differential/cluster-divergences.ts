@@ -65,8 +65,7 @@ export const clusterDivergences: readonly Divergence[] = [
     section: "clusters",
     topic: "A first member without its data, whose `--initial-cluster` lists only itself",
     etcd: "May catch up under its old ID",
-    cairn:
-      "[Exits](recovery.md#a-first-member-without-its-data) when a former peer connects",
+    cairn: "[Exits](recovery.md#a-first-member-without-its-data) when a former peer connects",
   },
   {
     id: "force-new-cluster-whole-log",

@@ -1,18 +1,17 @@
-// Generates the two pages on differences from etcd from the table in divergence.ts. `npm run docs` writes them, and
-// divergence.test.ts checks that they are up to date.
+// Generates the page on differences from etcd from the table in divergence.ts. `npm run docs` writes it, and
+// divergence.test.ts checks that it is up to date.
 
 import { join } from "node:path";
 import { repositoryDirectory } from "../../support/reference.ts";
 import { divergences, SECTIONS } from "./divergence.ts";
 
-/** Sections that are on the page for maintainers. All others are in the reference. */
-const INTERNAL_SECTIONS = ["newer", "failures", "details"];
+export const divergencePath = join(repositoryDirectory, "docs", "reference", "divergence.md");
 
 const OPENING = `# Where cairn differs from etcd
 
 cairn behaves like etcd 3.7, except for the deliberate differences on this page. Most rows were observed on etcd 3.5, and
-are not known to have changed since. If you come from 3.5, [etcd's own changes](../internals/divergence.md#changes-that-later-versions-of-etcd-also-made)
-also affect you. That page also lists minor differences, and the bugs and restrictions that only etcd has.
+are not known to have changed since. If you come from 3.5, [etcd's own changes](#changes-that-later-versions-of-etcd-also-made)
+also affect you. The tests that compare cairn with etcd 3.5 fail on any difference that is not listed here.
 
 - cairn and etcd members cannot vote in one cluster, and etcd needs an [export](../guides/migrating-from-etcd.md#roll-back-to-etcd) of cairn's data directory.
 - A write that was applied can [fail with \`DATA_LOSS\`](writes.md#applied-writes-whose-response-fails) if its response cannot be sent.
@@ -22,12 +21,7 @@ also affect you. That page also lists minor differences, and the bugs and restri
 - \`--bootstrap-defrag-threshold-megabytes\` only logs the free space, and some other [settings](configuration.md) have no effect.
 `;
 
-const INTERNAL_OPENING = `# Further differences from etcd
-
-The differential tests send the same requests to cairn and to etcd 3.5, and fail on any difference that is listed neither
-here nor in the [reference](../reference/divergence.md).
-
-## Large revisions
+const LARGE_REVISIONS = `## Large revisions
 
 If a watcher is up to date when a large revision is written, it receives the whole revision, including \`prev_kv\`, even if
 a compaction follows. The compaction takes effect immediately, but frees no space until such watchers have caught up, or
@@ -44,21 +38,12 @@ If a response would exceed 2 GiB and the watcher has not set \`fragment\`, the m
 
 const cell = (text: string) => text.replaceAll("|", "\\|");
 
-function sectionTexts(isInternal: boolean): string[] {
-  return Object.entries(SECTIONS)
-    .filter(([section]) => INTERNAL_SECTIONS.includes(section) === isInternal)
-    .map(([section, [title, etcd, cairn]]) => {
-      const rows = divergences
-        .filter((each) => each.section === section)
-        .map((each) => `| ${[each.topic, each.etcd, each.cairn].map(cell).join(" | ")} |`);
-      return [`## ${title}\n`, `| | ${etcd} | ${cairn} |`, "|---|---|---|", ...rows, ""].join("\n");
-    });
-}
-
-export function divergenceDocuments(): { path: string; text: string }[] {
-  const pathIn = (folder: string) => join(repositoryDirectory, "docs", folder, "divergence.md");
-  return [
-    { path: pathIn("reference"), text: [OPENING, ...sectionTexts(false)].join("\n") },
-    { path: pathIn("internals"), text: [INTERNAL_OPENING, ...sectionTexts(true)].join("\n") },
-  ];
+export function divergenceDocument(): string {
+  const tables = Object.entries(SECTIONS).map(([section, [title, etcd, cairn]]) => {
+    const rows = divergences
+      .filter((each) => each.section === section)
+      .map((each) => `| ${[each.topic, each.etcd, each.cairn].map(cell).join(" | ")} |`);
+    return [`## ${title}\n`, `| | ${etcd} | ${cairn} |`, "|---|---|---|", ...rows, ""].join("\n");
+  });
+  return [OPENING, ...tables, LARGE_REVISIONS].join("\n");
 }

@@ -1,10 +1,10 @@
 import { expect, test } from "bun:test";
 import { readFileSync } from "node:fs";
 import { divergences } from "./divergence.ts";
-import { divergenceDocuments } from "./divergence-document.ts";
+import { divergenceDocument, divergencePath } from "./divergence-document.ts";
 
-test("the pages on differences from etcd say what the table says", () => {
-  for (const { path, text } of divergenceDocuments()) expect(readFileSync(path, "utf8")).toBe(text);
+test("the page on differences from etcd says what the table says", () => {
+  expect(readFileSync(divergencePath, "utf8")).toBe(divergenceDocument());
 });
 
 test("every divergence has an id of its own and says what cairn does", () => {

@@ -1,5 +1,5 @@
 // Every difference from the real etcd 3.5 that is kept on purpose. A difference that is not in this
-// table fails the differential test. divergence-document.ts writes the manual's pages from it.
+// table fails the differential test. divergence-document.ts writes the manual's page from it.
 
 import { authDivergences } from "./auth-divergences.ts";
 import { clusterDivergences } from "./cluster-divergences.ts";
@@ -13,7 +13,7 @@ import { tlsDivergences } from "./tls-divergences.ts";
 import type { Step } from "./trace.ts";
 import { wireDivergences } from "./wire-divergences.ts";
 
-/** Sections of the generated pages in their order: title, and heads of the columns for etcd and cairn. */
+/** Sections of the generated page in their order: title, and heads of the columns for etcd and cairn. */
 export const SECTIONS = {
   running: ["Storage and backups", "etcd 3.7", "cairn"],
   clusters: ["Clusters", "etcd 3.7", "cairn"],
@@ -106,8 +106,7 @@ export const divergences: readonly Divergence[] = [
     section: "keys",
     topic: "A revision with thousands of events, or more than 4 MiB of them",
     etcd: "Is held in memory",
-    cairn:
-      "Is [streamed from disk](../internals/divergence.md#large-revisions) as the client reads it",
+    cairn: "Is [streamed from disk](#large-revisions) as the client reads it",
   },
   {
     id: "lock-outlasts-its-token",

@@ -19,7 +19,7 @@ const unavailable = 14;
 const everything = { key: "\0", range_end: "\0" };
 
 /** Whether no key lives at a revision that can be read. There etcd's hash takes in old rows that are still
- * in the file, and cairn's does not (docs/internals/divergence.md), so the hashes are not compared. */
+ * in the file, and cairn's does not (docs/reference/divergence.md), so the hashes are not compared. */
 async function isEmptyAt(side: Side, revision: unknown): Promise<boolean> {
   const answer = await side.quiet("KV", "Range", { ...everything, revision, count_only: true });
   return "ok" in answer && Number((answer.ok as JsonObject).count ?? 0) === 0;
@@ -33,7 +33,7 @@ async function finalState(side: Side, compacted: number): Promise<void> {
       await side.call("Maintenance", "HashKV", { revision });
     }
   }
-  // Without a revision etcd 3.5 may answer what it kept of a compaction (docs/internals/divergence.md).
+  // Without a revision etcd 3.5 may answer what it kept of a compaction (docs/reference/divergence.md).
   if (!(await isEmptyAt(side, 0))) {
     await side.call("Maintenance", "HashKV", { revision: side.base });
   }
