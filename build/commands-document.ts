@@ -27,10 +27,16 @@ interface Section {
 
 const OPENING = `# Commands
 
-This page lists every command of the \`cairn\` executable with its flags. \`npm run docs\` generates it from the texts that \`--help\` prints.
+This page lists the commands of the \`cairn\` executable with their flags. \`npm run docs\` generates it from the texts that \`--help\` prints.
 
 If you run the executable under the name of one of etcd's programs, it acts as that program: \`etcd\` is \`cairn server\`, \`etcdctl\` is
-\`cairn ctl\`, and \`etcdutl\` is \`cairn util\`.`;
+\`cairn ctl\`, and \`etcdutl\` is \`cairn util\`.
+
+\`cairn ctl completion SHELL\` and \`cairn util completion SHELL\` print a completion script for bash, fish, PowerShell or zsh, and their
+\`--help\` says how to load it.`;
+
+/** Commands that only describe the others. The opening mentions `completion`. */
+const OMITTED: readonly string[] = ["completion", "help"];
 
 const SERVER =
   "Runs a member. [configuration.md](configuration.md) lists its flags. The following subcommands run a " +
@@ -106,7 +112,7 @@ function commandBlocks(parent: string, command: AnyCommand): string[] {
 }
 
 function programBlocks(name: string, root: AnyCommand): string[] {
-  const commands = byName(root.commands ?? []);
+  const commands = byName(root.commands ?? []).filter((each) => !OMITTED.includes(each.name));
   const index = commands.map((command) => [
     headingLink(code(command.name), `${name} ${command.name}`),
     prose(command.short),
