@@ -21,6 +21,13 @@ test("a comment never stands behind a command, nor above one: zsh takes its word
   expect(wrong.map(({ page, line }) => `${page}:${line}`)).toEqual([]);
 });
 
+test("a command after a prompt shows its output, unless a test sees that it prints nothing", () => {
+  const empty = blocks
+    .filter((block) => block.output?.trim() === "" && !blocksHere.includes(block))
+    .filter(({ text }) => !text.startsWith("export "));
+  expect(empty.map(({ page, line }) => `${page}:${line}`)).toEqual([]);
+});
+
 test("what the table says of blocks is about blocks that are there", () => {
   const starts = Object.entries(PAGES).flatMap(([page, { steps = {} }]) =>
     Object.keys(steps).map((start) => ({ page, start })),
@@ -70,24 +77,34 @@ async function runBlock(terminal, block) {
   if (step.check !== undefined) await terminal.type(step.check);
 }
 
+/** Runs the selected blocks of the pages in a new terminal. */
+async function runPages(order, isSelected) {
+  const terminal = new UserTerminal();
+  try {
+    for (const page of order) {
+      const before = PAGES[page]?.before;
+      if (before !== undefined) await terminal.type(before);
+      for (const block of blocksHere.filter((each) => each.page === page && isSelected(each))) {
+        await runBlock(terminal, block);
+      }
+    }
+  } finally {
+    await terminal.close();
+  }
+}
+
 const lastPages = pages.filter((page) => !pages.some((next) => PAGES[next]?.follows === page));
 for (const last of lastPages) {
   const order = readingOrder(last);
   const needsReference = order.some((page) => PAGES[page]?.needsReference);
   const needed = needsReference ? [...requirements, "etcd"] : requirements;
   const { test } = last === QUICK_PAGE ? needs(...needed) : long.needs(...needed);
-  test.concurrent(`the commands of ${order.join(", then ")} work`, async () => {
-    const terminal = new UserTerminal();
-    try {
-      for (const page of order) {
-        const before = PAGES[page]?.before;
-        if (before !== undefined) await terminal.type(before);
-        for (const block of blocksHere.filter((each) => each.page === page)) {
-          await runBlock(terminal, block);
-        }
-      }
-    } finally {
-      await terminal.close();
-    }
-  });
+  test.concurrent(`the commands of ${order.join(", then ")} work`, () =>
+    runPages(order, (block) => !stepOf(block).isApart));
+}
+
+for (const block of blocksHere.filter((each) => stepOf(each).isApart)) {
+  const { test } = long.needs(...requirements);
+  test.concurrent(`the command at ${block.page}:${block.line} works`, () =>
+    runPages([block.page], (each) => each === block));
 }

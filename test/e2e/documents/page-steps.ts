@@ -20,6 +20,8 @@ export interface Step extends Typing {
   readonly before?: string;
   /** The engine that runs the block, or why nobody does. */
   readonly elsewhere?: string;
+  /** Whether the block runs in a terminal of its own, because the rest of the page could not continue after it. */
+  readonly isApart?: boolean;
   /** Words of the page that stand for something of the reader's. */
   readonly with?: Readonly<Record<string, string>>;
   /** What the reader must see. */
