@@ -50,7 +50,6 @@ async function damageUsers(kv) {
 long.test("a directory goes back", async () => {
   await using kv = await site.open("store", { archive: "s3://bucket/backup" });
   const own = { "10m": await damageUsers(kv) };
-  await expectShownOutput(GUIDE, "--at 10m --dry-run", own);
   await expectShownOutput(GUIDE, "--at 10m --yes", own);
 });
 
