@@ -38,6 +38,9 @@ If you run the executable under the name of one of etcd's programs, it acts as t
 /** Commands that only describe the others. The opening mentions `completion`. */
 const OMITTED: readonly string[] = ["completion", "help"];
 
+/** Minimum number of commands for which a program gets an index. A shorter one only repeats the entries below it. */
+const INDEX_COMMANDS_MIN = 10;
+
 const SERVER =
   "Runs a member. [configuration.md](configuration.md) lists its flags. The following subcommands run a " +
   "[proxy](../guides/tools.md#proxies) instead.";
@@ -118,7 +121,7 @@ function programBlocks(name: string, root: AnyCommand): string[] {
     prose(command.short),
   ]);
   return [
-    table(["command", "purpose"], index),
+    ...(index.length < INDEX_COMMANDS_MIN ? [] : [table(["command", "purpose"], index)]),
     ...(root.flags === undefined ? [] : ["Global flags:", flagTable(root.flags)]),
     ...commands.flatMap((command) => commandBlocks(name, command)),
   ];
