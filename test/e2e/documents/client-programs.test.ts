@@ -3,7 +3,7 @@
 import { afterAll, beforeAll, expect, test } from "bun:test";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { connect } from "../../../src/client/public/index.ts";
+import { CompactedError, connect } from "../../../src/client/public/index.ts";
 import { repositoryDirectory } from "../../support/reference.ts";
 import {
   memberFlags,
@@ -93,4 +93,25 @@ test("the lock program waits for the holder, gets a larger token, and releases t
   await held.release();
   expect(await output).toContain(`token ${queued!.entry.created}\nreleased the lock\n`);
   expect(await kv.count("locks/daily/")).toBe(0);
+});
+
+test("the resumed watch catches up after a compaction, and then follows new changes", async () => {
+  await using kv = connect(url);
+  await kv.put("shipping/seen", { json: 1 });
+  await kv.put("orders/missed", "water");
+  const { revision } = await kv.put("orders/missed", "tea");
+  await kv.etcd.compact({ revision });
+  const [code] = /^let after = .*?(?=^```)/ms.exec(page)!;
+  const script = new Bun.Transpiler({ loader: "ts" }).transformSync(code);
+  const handled = [];
+  const handle = async ({ entry }) => {
+    handled.push(entry.key);
+    if (entry.key === "orders/new") throw new Error("finished");
+    await kv.put("orders/new", "coffee");
+  };
+  const AsyncFunction = (async () => {}).constructor;
+  const program = new AsyncFunction("kv", "handle", "CompactedError", script);
+  await expect(program(kv, handle, CompactedError)).rejects.toThrow("finished");
+  expect(handled).toEqual(["orders/missed", "orders/new"]);
+  expect((await kv.get("shipping/seen")).json()).toBe(revision);
 });
