@@ -6,7 +6,7 @@ import { cairnCommand } from "../../support/cairn-command.ts";
 import { CertificateDirectory } from "../../support/certificates.ts";
 import { freePortPair } from "../../support/cluster/ports.ts";
 import { TEST_MS } from "../../support/limits.ts";
-import { needs } from "../../support/marks.ts";
+import { long } from "../../support/marks.ts";
 import { type Member, type MemberOptions, startMember } from "../../support/reference-etcd.ts";
 import { until } from "../../support/until.ts";
 import { API_SERVER, ApiServer, type KubernetesObject, type WatchEvent } from "./api-server.ts";
@@ -29,7 +29,7 @@ const isAllThere = ({ object }: WatchEvent) => ALL_THERE in (object.metadata.ann
 const summaryOf = ({ type, object }: WatchEvent) =>
   `${type} ${object.metadata.name} ${object.data?.value}`;
 
-needs(API_SERVER).describe(API_SERVER, () => {
+long.needs(API_SERVER).describe(API_SERVER, () => {
   const files = new CertificateDirectory();
   let options: MemberOptions;
   let member: Member;

@@ -1,7 +1,7 @@
 // Over TLS, the `fetch` of Node and Deno shares one HTTP/2 connection. The client leaves it through options that are no
 // part of a standard, so these tests notice when a runtime changes them.
 
-import { afterAll, beforeAll, expect } from "bun:test";
+import { afterAll, expect } from "bun:test";
 import { once } from "node:events";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { connect, createServer } from "node:net";
@@ -10,7 +10,7 @@ import { join } from "node:path";
 import { writeLibrary } from "../../../build/client/main.ts";
 import { makeAuthority } from "../../support/certificates.ts";
 import { TEST_MS } from "../../support/limits.ts";
-import { long, needs } from "../../support/marks.ts";
+import { long } from "../../support/marks.ts";
 import { startMember } from "../../support/reference-etcd.ts";
 import { runProgram } from "../../support/run-program.ts";
 
@@ -38,7 +38,7 @@ const file = (name) => join(directory, name);
 let member;
 let ca;
 
-beforeAll(async () => {
+long.beforeAll(async () => {
   const authority = await makeAuthority();
   const { cert, key } = await authority.issue("member");
   ca = authority.cert;
@@ -86,9 +86,11 @@ async function expectRecovery(runtime, call) {
 }
 
 for (const runtime of Object.keys(COMMANDS)) {
-  needs(runtime).test.concurrent(`a read on ${runtime} leaves a silent connection`, () =>
-    expectRecovery(runtime, "get"),
-  );
+  long
+    .needs(runtime)
+    .test.concurrent(`a read on ${runtime} leaves a silent connection`, () =>
+      expectRecovery(runtime, "get"),
+    );
   long
     .needs(runtime)
     .test.concurrent(`a watch on ${runtime} leaves a silent connection`, () =>

@@ -4,7 +4,7 @@ import { expect, test } from "bun:test";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { testMetrics } from "../../../src/http/testing/metrics-page.ts";
-import { needs } from "../../support/marks.ts";
+import { long } from "../../support/marks.ts";
 import { familiesOf } from "../../support/metric-families.ts";
 import { complaints } from "../../support/other-program.ts";
 import { repositoryDirectory } from "../../support/reference.ts";
@@ -79,7 +79,7 @@ test("the dashboard asks for metrics and labels that members export", () => {
   expect(unknownNames(expressions)).toEqual([]);
 });
 
-needs("promtool").test("promtool accepts the rules and their tests", () => {
+long.needs("promtool").test("promtool accepts the rules and their tests", () => {
   expect(complaints(["promtool", "check", "rules", "alerts.yml"], directory)).toBe("");
   expect(complaints(["promtool", "test", "rules", "alerts.test.yml"], directory)).toBe("");
 });

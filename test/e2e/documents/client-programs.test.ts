@@ -4,6 +4,7 @@ import { afterAll, beforeAll, expect, test } from "bun:test";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { CompactedError, connect } from "../../../src/client/public/index.ts";
+import { long } from "../../support/marks.ts";
 import { repositoryDirectory } from "../../support/reference.ts";
 import {
   memberFlags,
@@ -67,7 +68,7 @@ test("one of five overlapping bookings succeeds, also after 200 earlier ones", a
   expect(results.filter(Boolean)).toHaveLength(1);
 });
 
-test("the serverless handler responds with the last values in an outage", async () => {
+long.test("the serverless handler responds with the last values in an outage", async () => {
   const proxy = await FlakyProxy.start(url);
   await using kv = connect(proxy.url, { timeout: "1d" });
   await kv.put("flags/checkout", "on");

@@ -1,6 +1,7 @@
 import { afterAll, expect, test } from "bun:test";
 import { cairnCommand } from "../../support/cairn-command.ts";
 import { CTL_TIMEOUTS, WAIT_MS } from "../../support/limits.ts";
+import { long } from "../../support/marks.ts";
 import { runProgram } from "../../support/run-program.ts";
 import { memberFlags, removeServerDirectories, start } from "../../support/server-process.ts";
 
@@ -32,7 +33,7 @@ test("doctor tells two stores with one member ID from two endpoints of one membe
   ]);
 });
 
-test("doctor notes the force flag of a member with a peer", async () => {
+long.test("doctor notes the force flag of a member with a peer", async () => {
   const endpoint = await startWithSameId("--force-new-cluster");
   const body = JSON.stringify({ peerURLs: ["http://127.0.0.1:1"], isLearner: true });
   expect((await fetch(`${endpoint}/v3/cluster/member/add`, { method: "POST", body })).ok).toBe(

@@ -1,7 +1,9 @@
 // Scripted runs of the member that `open` starts for a bucket.
+
 import { expect, test } from "bun:test";
 import { findEnd, readNextObject } from "../../../src/archive/index.ts";
 import { BUCKET_UNAVAILABLE } from "../../../src/base/embedding-messages.ts";
+import { long } from "../../support/marks.ts";
 import { runScenario } from "./scenario.ts";
 
 const runOpened = (script) => runScenario("synced", script, { embedding: "opened" }, true);
@@ -23,14 +25,15 @@ test("it is also refused in a bucket that was only checked before", () =>
     expect(await run.fleet.start(null).ready).toBe(false);
   }));
 
-test("an existing store opens beside an upload, without looking for it", () =>
+long.test("an existing store opens beside an upload, without looking for it", () =>
   runOpened(async (run) => {
     await run.stop(await run.start());
     await upload(run);
     void run.delay(/member\//, 0);
     await run.start();
     expect(run.bucket.traps.size).toBe(1);
-  }));
+  }),
+);
 
 test.each(["rejecting", "silent"])("a start reports a %s bucket as unavailable", (fault) =>
   runOpened(async (run) => {

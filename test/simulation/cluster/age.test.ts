@@ -2,6 +2,7 @@
 
 import { expect, test } from "bun:test";
 import { testSeed } from "../../../src/io/testing/test-seed.ts";
+import { long } from "../../support/marks.ts";
 import { runArchiveSeed } from "../archive/run.ts";
 import { expectNoViolation } from "../archive/stage-run.ts";
 import { runDiskSeed } from "../disk/run.ts";
@@ -35,18 +36,21 @@ function runUntilCrossed(run, counters = COUNTERS) {
   expect(crossed).toEqual(new Set(counters));
 }
 
-test.each([
-  ["an old cluster keeps its promises to clients and watchers", "lagging", 5000],
-  ["an old cluster can be restored to any entry and revision", "archive", 2000],
-])("%s", (_, focus, durationMs) => {
+function runClients(focus, durationMs) {
   runUntilCrossed((seed) => {
     const { violations, crossed } = runSeed({ seed, age: 32, focus, durationMs });
     expect(violations).toEqual([]);
     return crossed;
   });
-});
+}
 
-test.each([
+long.test("an old cluster keeps its promises to clients and watchers", () =>
+  runClients("lagging", 5000),
+);
+
+test("an old cluster can be restored to any entry and revision", () => runClients("archive", 2000));
+
+long.test.each([
   ["an old cluster passes the simulation of the archive", runArchiveSeed, COUNTERS],
   ["an old cluster passes the simulation of self-management", runManagedSeed, COUNTERS],
   ["an old cluster passes the simulation of recoveries", runLifecycleSeed, COUNTERS],

@@ -4,7 +4,7 @@ import { existsSync, readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { testSeed, testShare } from "../../../src/io/testing/test-seed.ts";
 import { isTestSupport } from "../../lint/source-files.ts";
-import { findTestFiles } from "../runner/phases.ts";
+import { findInProcessTests } from "../runner/phases.ts";
 import { hashOf } from "./cache.ts";
 
 export interface TestFile {
@@ -30,9 +30,7 @@ export function findTests(root: string, filters: readonly string[]): TestFile[] 
     return modules.get(path);
   }
   // The lint rules read the text of the source, so they could fail although the behavior is the same.
-  const paths = findTestFiles(root, "deterministic", filters).filter(
-    (path) => !path.startsWith("test/lint/"),
-  );
+  const paths = findInProcessTests(root, filters).filter((path) => !path.startsWith("test/lint/"));
   return paths.map((path) => {
     const imports = new Set([path]);
     for (const file of imports) for (const next of moduleAt(file).imports) imports.add(next);

@@ -11,11 +11,19 @@ const PROCESS_HELPER =
   /support\/(cairn-command|cluster\/|member-process|reference-etcd|run-program|server-process)/;
 const PROCESS_CALL = /\b(Bun\.which|hasProgram|referenceProgram)\(/;
 const NEEDS_PROGRAM = /\bneeds\((\s*"[^"]+",)*\s*"(?!linux"|root"|POSIX")[^" ]+"/;
+/** This helper starts a member, but runs the commands in the test's own process. */
+const CONTROL_MEMBER = /testing\/control-member/;
 
-export function phaseOf(path: string, source: string): string {
-  const startsProcesses =
+function testsProcesses(path: string, source: string): boolean {
+  return (
     PROCESS_FOLDER.test(path) ||
-    [PROCESS_HELPER, PROCESS_CALL, NEEDS_PROGRAM].some((pattern) => pattern.test(source));
+    [PROCESS_HELPER, PROCESS_CALL, NEEDS_PROGRAM].some((pattern) => pattern.test(source))
+  );
+}
+
+/** Only the second phase has the executable. A member takes several times as long to start from the source. */
+export function phaseOf(path: string, source: string): string {
+  const startsProcesses = testsProcesses(path, source) || CONTROL_MEMBER.test(source);
   return startsProcesses ? "processes" : "deterministic";
 }
 
@@ -26,12 +34,21 @@ export function findTestFiles(
   filters: readonly string[],
   excluded?: string,
 ): string[] {
-  const matches = (path: string) =>
-    (filters.length === 0 || filters.some((filter) => `./${path}`.includes(filter))) &&
-    (excluded === undefined || !`./${path}`.includes(excluded));
+  return matchingFiles(root, filters)
+    .filter((path) => excluded === undefined || !`./${path}`.includes(excluded))
+    .filter((path) => phaseOf(path, readFileSync(join(root, path), "utf8")) === phase);
+}
+
+/** Returns the test files that run the code under test in their own process. */
+export function findInProcessTests(root: string, filters: readonly string[]): string[] {
+  return matchingFiles(root, filters).filter(
+    (path) => !testsProcesses(path, readFileSync(join(root, path), "utf8")),
+  );
+}
+
+function matchingFiles(root: string, filters: readonly string[]): string[] {
   return [...new Bun.Glob("{build,examples,src,test}/**/*.test.{ts,tsx,js,mjs}").scanSync(root)]
     .map((path) => path.replaceAll("\\", "/"))
-    .filter(matches)
-    .filter((path) => phaseOf(path, readFileSync(join(root, path), "utf8")) === phase)
+    .filter((path) => filters.length === 0 || filters.some((each) => `./${path}`.includes(each)))
     .sort();
 }

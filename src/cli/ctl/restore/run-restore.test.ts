@@ -2,6 +2,7 @@
 import { afterAll, beforeAll, expect, setSystemTime, test } from "bun:test";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
+import { long } from "../../../../test/support/marks.ts";
 import { revisionByClock } from "../../../base/revision-rules.ts";
 import { BunDisk } from "../../../io/bun/index.ts";
 import { runUtility } from "../../util/run-utility.ts";
@@ -119,7 +120,7 @@ test("a server that restarts without --await-restore begins empty", async () => 
   await succeed(member, "put a b");
 });
 
-test("the undo of a restore names --keep-leases only if leases were dropped", async () => {
+long.test("the undo of a restore names --keep-leases only if leases were dropped", async () => {
   await using member = await startControlMember(`--archive=file://${work}/own`, "--archive-sync");
   const line = `restore ${SNAPSHOT} --yes`;
   expect(await succeed(member, "lease grant 600", line)).toEndWith("add --keep-leases.\n");
