@@ -36,6 +36,9 @@ export const ENDPOINT_FILE = "member/endpoint";
 /** While a member runs only for `cairn ctl`, it publishes its URL with this suffix, at which nothing listens. */
 export const TOOL_SUFFIX = "-for-ctl";
 
+/** File in the member's directory with its position in a witness. */
+export const WITNESS_FILE = "witness.json";
+
 /** Record of the process that is using the data directory, relative to that directory. */
 export const OWNER_FILE = "member/owner";
 

@@ -1,9 +1,10 @@
 /** Keeps a member's position in its witness on its own disk, because the store cannot show that it has gone back. */
+
 import * as z from "zod/mini";
+import { WITNESS_FILE } from "../../base/member-paths.ts";
 import type { Disk } from "../../io/index.ts";
 import { readJsonFile, writeJsonFileInBackground } from "../../storage/index.ts";
 
-const FILE = "witness.json";
 const POSITION = z.object({
   voters: z.string(),
   series: z.string(),
@@ -28,13 +29,19 @@ export class WitnessMemory {
     if (this.#position !== undefined) return this.#position;
     // The previous process may have ended between its rename and its sync.
     this.#disk.syncDirectory(this.#directory);
-    this.#position = readJsonFile(this.#disk, this.#directory, FILE, POSITION);
+    this.#position = readJsonFile(this.#disk, this.#directory, WITNESS_FILE, POSITION);
     return this.#position;
   }
 
   async write(position: Position): Promise<void> {
     this.#checkActive();
-    await writeJsonFileInBackground(this.#disk, this.#directory, FILE, position, this.#checkActive);
+    await writeJsonFileInBackground(
+      this.#disk,
+      this.#directory,
+      WITNESS_FILE,
+      position,
+      this.#checkActive,
+    );
     this.#position = position;
   }
 

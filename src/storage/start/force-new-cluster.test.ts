@@ -252,6 +252,12 @@ test.each([
   expect(bumpsOf(survivor(members, [], 5), options)).toEqual(bumps);
 });
 
+test("a member that has used a witness raises the revision without the flag too", () => {
+  const world = survivor(voters(1n, SELF), [], 5);
+  world.disk.open(`${DIRECTORY.replace(/wal$/, "")}witness.json`, { create: true }).close();
+  expect(bumpsOf(world)).toEqual([70]);
+});
+
 test("a second forced start does not raise the revision again", () => {
   const world = survivor(voters(1n, SELF, 3n), [], 5);
   expect([bumpsOf(world), bumpsOf(world)]).toEqual([[70], [70]]);
