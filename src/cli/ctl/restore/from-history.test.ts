@@ -32,8 +32,9 @@ describe("a restore checks what others wrote meanwhile", () => {
   afterAll(() => member[Symbol.asyncDispose]());
   const put = async (words) =>
     JSON.parse((await member.run(`cairn put -w json ${words}`)).stdout).header.revision;
+  // The name of a lock has its lease without leading zeros.
   const grant = async (seconds) =>
-    (await member.run(`cairn lease grant ${seconds}`)).stdout.split(" ")[1];
+    (await member.run(`cairn lease grant ${seconds}`)).stdout.split(" ")[1].replace(/^0+/, "");
 
   test.each([
     ["a new key", ["put new 2"], CHANGED],
