@@ -19,6 +19,8 @@ export type RestoreAction =
       readonly id: string;
       readonly offset: number;
       readonly chunk: Uint8Array;
+      /** With the last chunk, the minimum that the commit will have. A higher one builds the image again. */
+      readonly minRevision?: number;
     }
   | {
       readonly action: "commit";
@@ -64,6 +66,8 @@ export interface RestoreStatus {
   doneBytes: number;
   totalBytes: number;
   readonly hasArchive: boolean;
+  /** The cluster's revision when the restore began. */
+  readonly clusterRevision?: number;
   warnings: string[];
   /** The point in the cluster's archive that is restored. */
   source?: { readonly revision: number; readonly wallMs: number };

@@ -28,6 +28,7 @@ export const restoreStatus = z.object({
   doneBytes: z.int(),
   totalBytes: z.int(),
   hasArchive: z.boolean(),
+  clusterRevision: z.optional(z.int()),
   ...restoredPoint.shape,
   summary: z.optional(z.record(z.string(), z.unknown())),
   preview: z.optional(z.record(z.string(), z.unknown())),

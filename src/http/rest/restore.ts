@@ -72,6 +72,10 @@ export const restoreOperations: readonly Operation[] = [
     summary: "Upload the next chunk of the database to restore",
     query: z.strictObject({
       offset: wholeNumber.check(z.describe("Position of the chunk in the file.")),
+      "min-revision": optional(
+        wholeNumber,
+        "With the last chunk, the min-revision of the commit, which saves building the database again.",
+      ),
     }),
     body: "bytes",
     run(call) {
@@ -79,7 +83,8 @@ export const restoreOperations: readonly Operation[] = [
       if (chunk.length > RESTORE_CHUNK_BYTES_MAX) {
         throw new Refusal(413, `a chunk may have at most ${RESTORE_CHUNK_BYTES_MAX} bytes`);
       }
-      return respond(call, { action: "upload", id: restoreId(call), offset: query.offset, chunk });
+      const { offset, "min-revision": minRevision = 0 } = query;
+      return respond(call, { action: "upload", id: restoreId(call), offset, chunk, minRevision });
     },
   }),
   operation({

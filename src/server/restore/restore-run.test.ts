@@ -28,6 +28,8 @@ test("a minimum revision above the limit is rejected, and changes nothing", asyn
   const minRevision = RESTORE_REVISION_MAX + 1;
   const commit = request(world, { action: "commit", id, withUsers: false, minRevision });
   await expect(commit).rejects.toThrow("must not exceed");
+  const upload = { action: "upload", id, offset: 0, chunk: utf8("a"), minRevision };
+  await expect(request(world, upload)).rejects.toThrow("must not exceed");
   expect((await request(world, { action: "status", id })).phase).toBe("ready");
   expect(world.get("a")).toBe("new");
 });

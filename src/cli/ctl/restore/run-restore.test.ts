@@ -1,5 +1,5 @@
 // `restore` into a cluster that replaces a lost one.
-import { afterAll, beforeAll, expect, setSystemTime, test } from "bun:test";
+import { afterAll, beforeAll, expect, setSystemTime, spyOn, test } from "bun:test";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { long } from "../../../../test/support/marks.ts";
@@ -7,6 +7,7 @@ import { revisionByClock } from "../../../base/revision-rules.ts";
 import { BunDisk } from "../../../io/bun/index.ts";
 import { runUtility } from "../../util/run-utility.ts";
 import { startControlMember } from "../testing/control-member.ts";
+import { RestoreClient } from "./restore-client.ts";
 
 const work = mkdtempSync(`${tmpdir()}/cairn-rebuild-`);
 const FROM = `--from=file://${work}/archive --at=3`;
@@ -153,6 +154,19 @@ test("only a cluster that is empty or behind its source takes its revision from 
   expect(await revisionAfter(SNAPSHOT)).toBeGreaterThanOrEqual(lowest);
   await succeed(member, "put probe 2");
   expect(await revisionAfter(SNAPSHOT)).toBe(1_000_000_003);
+});
+
+test.each([
+  ["a snapshot", SNAPSHOT],
+  ["an archive", FROM],
+])("a rebuild from %s builds the database once", async (_, source) => {
+  await using member = await startControlMember("--await-restore");
+  const lowest = revisionByClock({ revision: 0, wallMs: 0 }, Date.now());
+  using request = spyOn(RestoreClient.prototype, "request");
+  await succeed(member, `restore ${source} --with-users=false --yes`);
+  const statuses = await Promise.all(request.mock.results.map(({ value }) => value));
+  const built = new Set(statuses.flatMap(({ summary }) => summary?.firstRevision ?? []));
+  expect([...built].map((revision) => revision >= lowest)).toEqual([true]);
 });
 
 test("the margin of a backup that is ahead of the clock grows with its age", async () => {
