@@ -8,6 +8,7 @@ function stateOf(timeline: string, value: string): ComparedState {
   const revisions = { mod_revision: 7, create_revision: 7, version: 1, lease: 0n };
   const kv = { key: utf8("k"), value: utf8(value), ...revisions };
   return {
+    liveSession: () => null,
     timeline: async () => timeline,
     range: async () => ({ header: undefined, kvs: [kv], more: false, count: 1 }),
     values: async () => [kv],
