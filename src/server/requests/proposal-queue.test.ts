@@ -39,6 +39,21 @@ test("ProposalQueue fails who waited too long, not before, and counts it", () =>
   expect(late.answered).toBe(false);
 });
 
+test("ProposalQueue waits for a command as long as it is applied in steps, but not for others", () => {
+  const clock = new SimClock();
+  const queue = new ProposalQueue(clock, newTestRandom(), TIMEOUT_MS);
+  const calls = [newTestCall(), newTestCall(), newTestCall()];
+  const ids = calls.map((call) => queue.register(call));
+  queue.take(ids[1]);
+  for (let step = 0; step < 20; step++) {
+    queue.noteStep(ids[0]);
+    clock.advance(1000);
+  }
+  expect(calls.map(({ answered }) => answered)).toEqual([false, false, true]);
+  clock.advance(TIMEOUT_MS);
+  expect(calls[0].error).toBe(errTimeout);
+});
+
 test("ProposalQueue needs no timer while nobody waits", () => {
   const clock = new SimClock();
   const queue = new ProposalQueue(clock, newTestRandom(), TIMEOUT_MS);

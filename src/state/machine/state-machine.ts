@@ -238,6 +238,11 @@ export class StateMachine {
     }
   }
 
+  /** Returns the request ID of the half-applied entry, or 0. */
+  unfinishedRequestId(): number {
+    return this.#unfinished?.command.requestId ?? 0;
+  }
+
   /** Returns whether a half-applied entry holds so much memory that the database must spill it. */
   needsSpill(): boolean {
     const { database } = this.#parts;
