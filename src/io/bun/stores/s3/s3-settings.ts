@@ -51,7 +51,11 @@ export function s3Settings(
   const unread = UNREAD_ENDPOINTS.find((name) => environment[name]);
   if (!custom && unread !== undefined) {
     const replacement = ignoresConfigured ? "--archive-endpoint" : "AWS_ENDPOINT_URL_S3";
-    return `cairn does not read ${unread}: set ${replacement} to its value, or unset it if the bucket is in AWS`;
+    // A start checks the settings before it reads the profile, whose endpoint may be the right one.
+    return (
+      `cairn does not read ${unread}: set ${replacement} to the bucket's server. ` +
+      `If that is AWS or the endpoint of your AWS profile, you can unset ${unread} instead`
+    );
   }
   if (custom instanceof Error)
     return `cannot use the endpoint of the AWS profile: ${custom.message}`;
