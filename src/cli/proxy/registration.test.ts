@@ -7,7 +7,7 @@ test("a proxy that has left between two watches is no longer listed", async () =
   let watchEnded = Promise.withResolvers();
   const pairOf = (Addr) => ({
     key: utf8(`proxies/${Addr}`),
-    value: utf8(JSON.stringify({ Addr })),
+    value: utf8(JSON.stringify({ Addr, Metadata: `{"name":"host of ${Addr}"}` })),
     lease: 1n,
   });
   const client = {
@@ -23,6 +23,7 @@ test("a proxy that has left between two watches is no longer listed", async () =
   registration.start();
   const watchAgain = await watchEnded.promise;
   expect(listed()).toEqual(addresses);
+  expect(registration.members().members.at(-1).name).toBe("host of b:1");
   addresses = ["a:1", "c:1"];
   watchEnded = Promise.withResolvers();
   watchAgain();
