@@ -41,8 +41,10 @@ test("exactText accepts only UTF-8, wherever another byte is", () => {
   expect(exactText(new Uint8Array(0))).toBe("");
 });
 
-test("exactText does not decode a value whose beginning is binary", () => {
+test("exactText decodes a value whose beginning is binary only after many texts", () => {
+  for (let i = 0; i < 100; i++) exactText(latin1Bytes("text"));
   using decode = spyOn(TextDecoder.prototype, "decode");
-  expect(exactText(latin1Bytes(`k8s\0${"a".repeat(60)}\x12\xe4\x07`))).toBeNull();
-  expect(decode).not.toHaveBeenCalled();
+  const binary = latin1Bytes(`k8s\0${"a".repeat(60)}\x12\xe4\x07`);
+  expect([exactText(binary), exactText(binary)]).toEqual([null, null]);
+  expect(decode).toHaveBeenCalledTimes(1);
 });
