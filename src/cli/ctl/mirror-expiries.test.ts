@@ -3,6 +3,7 @@ import { errKeyNotFound, errLeaseProvided } from "../../api/index.ts";
 import { utf8, utf8Text } from "../../base/bytes.ts";
 import { SimClock } from "../../io/testing/sim-clock.ts";
 import { Mirror } from "./mirror.ts";
+import { MirrorExpiries } from "./mirror-expiries.ts";
 
 const TTL_MS = 20_000;
 const LEASED = { key: utf8("a"), value: utf8("v"), lease: 7n, mod_revision: 3 };
@@ -120,6 +121,13 @@ test("a change gives the copy the expiry that the key has then", async () => {
   put({ mod_revision: 7 });
   await pass(250);
   expect(copy().endMs).toBe(endMs + 3000);
+});
+
+test("the leases of many keys are read in few round trips, but not all at once", () => {
+  let reads = 0;
+  const expiries = new MirrorExpiries(new SimClock(), () => new Promise(() => reads++));
+  void expiries.copy(Array.from({ length: 2000 }, (_, i) => ({ ...LEASED, lease: BigInt(i + 1) })));
+  expect(reads).toBe(512);
 });
 
 test("etcd's mirror copies no expiry", async () => {

@@ -13,6 +13,8 @@ const GRACE_MS = 2000;
 const PRECISION_MS = 1000;
 /** Share of a lease's remaining time after which it is read again. */
 const WAIT_SHARE = 7 / 8;
+/** Maximum number of concurrent reads of leases. Each key may have its own, and the source may be far away. */
+const READS_MAX = 512;
 
 /** The version of a key that the destination has. */
 export interface LeasedKey extends Pick<KeyValue, "lease" | "mod_revision"> {
@@ -81,11 +83,12 @@ export class MirrorExpiries {
 
   async #read(keys: readonly Pick<KeyValue, "lease">[]): Promise<Map<bigint, Expiry>> {
     const expiries = new Map<bigint, Expiry>();
-    await forAll([...new Set(keys.map(({ lease }) => lease))], async (lease) => {
+    const read = async (lease: bigint): Promise<void> => {
       const { TTL, grantedTTL } = await this.#readLease(lease);
       const deadlineMs = Math.round(this.#clock.wallMs()) + TTL * 1000 + PRECISION_MS;
       expiries.set(lease, { deadlineMs, ttlMs: grantedTTL * 1000 });
-    });
+    };
+    await forAll([...new Set(keys.map(({ lease }) => lease))], read, READS_MAX);
     return expiries;
   }
 
