@@ -20,6 +20,7 @@ test.each([
   ["follows the compaction", { compactions: [5, 5] }, ["a", "b", "\xff"]],
   ["repeats a key", { events: Array(500).fill(eventOf("a")) }, ["a"]],
   ["has too many keys", { events: names(40).map((name) => eventOf(name)) }, null],
+  ["has deleted many keys", { counts: [1000, 900] }, null],
   ["has too many events", { events: Array(1000).fill(eventOf("a")) }, null],
   ["has large values", { events: [eventOf("a", 64_000)] }, null],
   ["exceeds the memory", { counts: [1e9, 1e9], events: [eventOf("a", 64 << 20)] }, null],

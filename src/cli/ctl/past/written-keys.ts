@@ -24,11 +24,13 @@ export async function writtenKeys(
   if (session === null || after.liveSession() === null || !range.range_end?.length) return null;
   // These reads also fix the current revision.
   const first = { ...range, keys_only: true, limit: 1 };
-  const count = Math.max((await before.range(first)).count, (await after.range(first)).count);
+  const [old, now] = [await before.range(first), await after.range(first)];
+  const count = Math.max(old.count, now.count);
   const [start, last] = [before.revision + 1, after.revision];
   if (count < RANGE_KEYS_MIN || start > last + 1 || last - start > count) return null;
   const names = new Set<string>();
   let leftBytes = Math.min(REPLAY_BYTES_MAX, count * ITEM_BYTES);
+  if (Math.abs(old.count - now.count) * LOOKUP_BYTES > leftBytes) return null;
   try {
     // Some releases of etcd report a watcher's progress before its events, and its proxy never does.
     if ((await knownPast(session)) === null) return null;
