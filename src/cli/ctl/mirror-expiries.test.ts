@@ -38,7 +38,11 @@ function mirrored({ isEtcd, hasDeadline, ...plan } = {}) {
   };
   const leaseGrant = async ({ ID, TTL }) => grants.set(ID, clock.wallMs() + TTL * 1000);
   const mirror = new Mirror({
-    source: { kv: { range }, lease: { leaseTimeToLive }, watch: { iterate } },
+    source: {
+      kv: { range },
+      lease: { leaseTimeToLive },
+      watch: { iterate: () => Object.assign(iterate(), { peek: () => [] }) },
+    },
     destination: { kv: { txn, range: () => new Promise(() => {}) }, lease: { leaseGrant } },
     clock,
     range: { key: utf8("a"), range_end: utf8("b") },
@@ -128,6 +132,22 @@ test("the leases of many keys are read in few round trips, but not all at once",
   const expiries = new MirrorExpiries(new SimClock(), () => new Promise(() => reads++));
   void expiries.copy(Array.from({ length: 2000 }, (_, i) => ({ ...LEASED, lease: BigInt(i + 1) })));
   expect(reads).toBe(512);
+});
+
+test("a read covers the leases of waiting changes, but not for long, nor for later ones", async () => {
+  const [clock, reads] = [new SimClock(), []];
+  const expiries = new MirrorExpiries(clock, async (lease) => {
+    reads.push(lease);
+    return { TTL: Number(lease), grantedTTL: Number(lease) };
+  });
+  const [first, second, third, later] = [1n, 2n, 3n, 2n].map((lease) => ({ ...LEASED, lease }));
+  await expiries.copy([first], () => [second, { ...LEASED, lease: 0n }, third]);
+  expect((await expiries.copy([second]))[0].deadline.ttl_ms).toBe(2000);
+  expect(reads.splice(0)).toEqual([1n, 2n, 3n]);
+  await expiries.copy([later], () => [third]);
+  clock.advance(1001);
+  await expiries.copy([third]);
+  expect(reads).toEqual([2n, 3n, 3n]);
 });
 
 test("etcd's mirror copies no expiry", async () => {

@@ -32,10 +32,17 @@ interface Expiry {
 
 type LeaseReader = (lease: bigint) => Promise<LeaseTimeToLiveResponse>;
 
+function needsRead({ lease, ttl_ms }: KeyValue): boolean {
+  return Boolean(lease) && !ttl_ms;
+}
+
 export class MirrorExpiries {
   readonly #clock: Clock;
   readonly #readLease: LeaseReader;
   readonly #keys = new Map<string, LeasedKey>();
+  /** The expiries of the versions that `copy` has read last, and the time until which they may be used. */
+  #recent = new WeakMap<KeyValue, Expiry>();
+  #recentUntilMs = 0;
 
   constructor(clock: Clock, readLease: LeaseReader) {
     this.#clock = clock;
@@ -51,13 +58,26 @@ export class MirrorExpiries {
     return leased;
   }
 
-  /** Follows these versions and deletions, and returns the fields that the put of each needs to expire. */
-  async copy(kvs: readonly KeyValue[]): Promise<(PutRequestInit | undefined)[]> {
-    const expiries = await this.#read(kvs.filter(({ lease, ttl_ms }) => lease && !ttl_ms));
+  /**
+   * Follows these versions and deletions, and returns the fields that the put of each needs to expire. The leases of
+   * `upcoming` versions are read along with theirs, so that not every revision costs a round trip to the source.
+   */
+  async copy(
+    kvs: readonly KeyValue[],
+    upcoming: () => KeyValue[] = () => [],
+  ): Promise<(PutRequestInit | undefined)[]> {
+    const isOutdated = this.#clock.monotonicMs() > this.#recentUntilMs;
+    const needed = kvs.filter(needsRead);
+    if (needed.some((kv) => isOutdated || !this.#recent.has(kv))) {
+      const all = [...needed, ...upcoming().filter(needsRead).slice(0, READS_MAX)];
+      const expiries = await this.#read(all);
+      this.#recent = new WeakMap(all.map((kv) => [kv, expiries.get(kv.lease)!]));
+      this.#recentUntilMs = this.#clock.monotonicMs() + PRECISION_MS;
+    }
     return kvs.map((kv) => {
       const leased = this.follow(kv);
       const known = kv.ttl_ms ? { deadlineMs: kv.expires_ms!, ttlMs: kv.ttl_ms } : undefined;
-      return leased && this.#fieldsOf(leased, known ?? expiries.get(kv.lease)!);
+      return leased && this.#fieldsOf(leased, known ?? this.#recent.get(kv)!);
     });
   }
 

@@ -49,6 +49,11 @@ export class MessageQueue<Message> implements AsyncIterable<Message> {
     this.#wake?.();
   }
 
+  /** Returns the messages that the reader has yet to take. */
+  peek(): readonly Message[] {
+    return this.#waiting;
+  }
+
   cancel(): void {
     this.#stream?.cancel();
   }
