@@ -48,7 +48,7 @@ test.each([
   const states = revisions.map((revision, i) => ({
     revision,
     liveSession: () => sessions[i],
-    range: async () => ({ count: counts[i] }),
+    range: async ({ limit }) => ({ count: limit === 1 ? counts[i] : 0 }),
   }));
   const keys = await history.writtenKeys(...states, scene.range ?? rangeOfPrefix(utf8("")));
   expect(keys?.map(latin1Text) ?? null).toEqual(expected);
