@@ -21,7 +21,7 @@ import { Cluster, QUOTA_BYTES, writeCertificates } from "./compare/cluster.ts";
  * requests per second as with the defaults, but the store fills in a third of the time.
  */
 const WORKLOAD = [
-  ...["--pods-per-node", "10", "--pod-lifetime", "200s", "--list-interval", "100s"],
+  ...["--pods-per-node", "10", "--pod-lifetime", "200s", "--list-interval", "33s"],
   ...["--duration", "9s", "--compact-interval", "3s"],
 ];
 

@@ -5,6 +5,7 @@ import {
   ObjectTable,
   type Population,
 } from "../../../src/cli/bench/kubernetes/population.ts";
+import type { RunResult } from "../../../src/cli/bench/kubernetes/run-result.ts";
 import { type RunDeps, SteadyRun } from "../../../src/cli/bench/kubernetes/steady-run.ts";
 import { Store } from "../../../src/cli/bench/kubernetes/store.ts";
 import { Values } from "../../../src/cli/bench/kubernetes/values.ts";
@@ -22,7 +23,7 @@ const WARM_UP_SECONDS = 20;
 const WORKLOAD: Workload = {
   podsPerNode: 30,
   podLifetimeMs: 600_000,
-  listIntervalMs: 300_000,
+  listIntervalMs: 100_000,
   compactIntervalMs: 10_000,
   seed: 1,
 };
@@ -39,21 +40,21 @@ export async function kubernetesNodes(cluster: Cluster, scale: number): Promise<
     new ObjectTable(nodes),
     new ObjectTable(nodes * WORKLOAD.podsPerNode),
   ];
-  const cpuSecondsOf = async (work: () => Promise<void>): Promise<number> => {
-    const startMs = cluster.cpuMs();
-    await work();
-    return (cluster.cpuMs() - startMs) / 1000;
-  };
-  const creationCpuSeconds = await cpuSecondsOf(async () => {
-    await create(deps, population);
-    // A linearizable read returns once its member has applied the objects.
-    await cluster.waitUntilHealthy();
-  });
+  const startMs = cluster.cpuMs();
+  await create(deps, population);
+  // A linearizable read returns once its member has applied the objects.
+  await cluster.waitUntilHealthy();
+  const creationCpuSeconds = (cluster.cpuMs() - startMs) / 1000;
   await runSteady(deps, population, WARM_UP_SECONDS * scale, 1);
-  const cpuSeconds = await cpuSecondsOf(() =>
-    runSteady(deps, population, STEADY_SECONDS * scale, 2),
-  );
-  return { creationCpuSeconds, cpuSeconds, ...memoryOf(cluster) };
+  const steadyMs = cluster.cpuMs();
+  const { writes, reads } = await runSteady(deps, population, STEADY_SECONDS * scale, 2);
+  return {
+    creationCpuSeconds,
+    cpuSeconds: (cluster.cpuMs() - steadyMs) / 1000,
+    p99Ms: writes.percentileMs(99),
+    readP99Ms: reads.percentileMs(99),
+    ...memoryOf(cluster),
+  };
 }
 
 async function create({ connect, clock, values }: RunDeps, population: Population): Promise<void> {
@@ -75,7 +76,7 @@ async function runSteady(
   population: Population,
   seconds: number,
   seed: number,
-): Promise<void> {
+): Promise<RunResult> {
   const plan = {
     workload: WORKLOAD,
     connections: API_SERVERS,
@@ -84,9 +85,11 @@ async function runSteady(
     listMethod: await deps.store.findListMethod(),
     failsFast: false,
   };
-  const { errors, delivery, unsent } = await new SteadyRun(deps, plan, population).run();
+  const result = await new SteadyRun(deps, plan, population).run();
+  const { errors, delivery, unsent } = result;
   const [error] = errors.rows();
   if (error !== undefined) throw new Error(`${error.count} requests failed: ${error.text}`);
   if (unsent > 0 || Object.values(delivery).some(Boolean))
     throw new Error(`the load was not served: ${JSON.stringify({ unsent, ...delivery })}`);
+  return result;
 }

@@ -41,11 +41,12 @@ and with an etcd that is at least as new as the published one. Any other run jus
 reads through RangeStream, or in pages if etcd is older than 3.7.
 
 The scenarios with degraded links and disks need root, and add about 15 minutes. --only degraded runs all of them.
---only costs measures the CPU time of single operations. These are the only tables that a run with --only can write.
+--only costs measures the CPU time of single operations, and --only kubernetes takes about seven minutes. These three
+are the only tables that a run with --only can write.
 
   --quick       check that the benchmark works: one round, with a tenth of the durations and sizes
   --only NAMES  run only these scenarios, separated by commas:
-                ${HEALTHY.join(", ")}
+                ${HEALTHY.join(", ")}, kubernetes
                 costs: ${COSTS.join(", ")}
                 degraded: ${DEGRADED.join(", ")}
   --etcd-build TEXT
@@ -75,7 +76,7 @@ function fail(why: string): never {
 function planOf(): RunPlan {
   const names =
     values.only?.split(",").flatMap((name) => GROUPS.get(name) ?? name) ??
-    (IS_ROOT ? NAMES : [...HEALTHY, ...COSTS]);
+    (IS_ROOT ? NAMES : NAMES.filter((name) => !DEGRADED.includes(name)));
   const unknown = names.find((name) => !NAMES.includes(name));
   if (unknown !== undefined) fail(`there is no scenario "${unknown}"; use ${NAMES.join(", ")}`);
   const rounds = values.rounds ?? (values.quick ? "1" : "3");

@@ -5,12 +5,17 @@ import { repositoryDirectory } from "../../support/reference.ts";
 import { COST_SCENARIOS } from "./costs.ts";
 import { DEGRADED_SCENARIOS } from "./degraded/scenarios.ts";
 import { readmeText } from "./readme.ts";
-import { costsText, degradedText, replaceGenerated, reportText } from "./report.ts";
+import { costsText, degradedText, kubernetesText, replaceGenerated, reportText } from "./report.ts";
 import { isDisturbed, type Round, WITHHELD_PERCENT_MAX } from "./rounds.ts";
 import { resultOf } from "./run.ts";
-import { SCENARIOS } from "./workloads.ts";
+import { KUBERNETES_SCENARIOS, SCENARIOS } from "./workloads.ts";
 
-export const TABLES = { healthy: SCENARIOS, costs: COST_SCENARIOS, degraded: DEGRADED_SCENARIOS };
+export const TABLES = {
+  healthy: SCENARIOS,
+  kubernetes: KUBERNETES_SCENARIOS,
+  costs: COST_SCENARIOS,
+  degraded: DEGRADED_SCENARIOS,
+};
 export type Table = keyof typeof TABLES;
 
 export interface StoredRun {
@@ -99,6 +104,10 @@ export function generatedPages(table: Table, root = repositoryDirectory): [strin
     const path = join(root, name);
     return [path, replaceGenerated(readFileSync(path, "utf8"), text, command)];
   };
+  if (table === "kubernetes")
+    return [
+      page("docs/benchmarks.md", kubernetesText(about, results), "the Kubernetes comparison"),
+    ];
   if (table === "costs")
     return [page("docs/benchmarks.md", costsText(about, results), "the comparison of costs")];
   if (table === "degraded")

@@ -2,7 +2,7 @@
 import { COST_SCENARIOS } from "./costs.ts";
 import { DEGRADED_SCENARIOS, P99 } from "./degraded/scenarios.ts";
 import type { Result } from "./run.ts";
-import { type Measurement, type Row, SCENARIOS } from "./workloads.ts";
+import { KUBERNETES_SCENARIOS, type Measurement, type Row, SCENARIOS } from "./workloads.ts";
 
 const END = "<!-- to here -->";
 
@@ -26,6 +26,17 @@ export function reportText(about: string, results: ReadonlyMap<Measurement, Resu
     return [TABLE_HEAD, ...lines].join("\n");
   };
   return [table(true), about, "The same run also measured these loads:", table(false)].join("\n\n");
+}
+
+export function kubernetesText(about: string, results: ReadonlyMap<Measurement, Result>): string {
+  const measurement = KUBERNETES_SCENARIOS[0]!.measurements[0]!;
+  const result = results.get(measurement);
+  const lines = measurement.rows.map((row) => {
+    const cells = result === undefined ? ["", "", "failed"] : cellsOf(result, row);
+    return `| ${[row.unit, ...cells].join(" | ")} |`;
+  });
+  const head = `| ${measurement.name} on three members | etcd | cairn | factor |\n|---|--:|--:|--:|`;
+  return [head, ...lines, "", about].join("\n");
 }
 
 export function costsText(about: string, results: ReadonlyMap<Measurement, Result>): string {

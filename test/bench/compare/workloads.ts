@@ -161,16 +161,6 @@ export const SCENARIOS: readonly Scenario[] = [
         rows: [CPU, P99, RESIDENT, ANONYMOUS],
         measure: lightPuts,
       },
-      {
-        name: `${NODES} Kubernetes nodes`,
-        rows: [
-          { ...CPU, key: "creationCpuSeconds", unit: "CPU seconds to create their objects (cold)" },
-          { ...CPU, unit: `CPU seconds for ${STEADY_SECONDS} s of steady load` },
-          RESIDENT,
-          ANONYMOUS,
-        ].map(headline),
-        measure: kubernetesNodes,
-      },
     ],
   },
   {
@@ -300,6 +290,30 @@ export const SCENARIOS: readonly Scenario[] = [
       ),
       putsBeside("events for 2,000 watchers", steady.measureSteady(steady.watchers)),
       putsBeside("a defragmentation", steady.measureSteady(steady.defrag, true)),
+    ],
+  },
+];
+
+/** This load has a table of its own, so that it can be measured again when Kubernetes changes. */
+export const KUBERNETES_SCENARIOS: readonly Scenario[] = [
+  {
+    name: "kubernetes",
+    members: 3,
+    isCold: true,
+    rounds: 3,
+    measurements: [
+      {
+        name: `${NODES} nodes`,
+        rows: [
+          { ...CPU, key: "creationCpuSeconds", unit: "CPU seconds to create their objects (cold)" },
+          { ...CPU, unit: `CPU seconds for ${STEADY_SECONDS} s of steady load` },
+          { ...P99, unit: "p99 of writes in ms" },
+          { ...P99, key: "readP99Ms", unit: "p99 of reads in ms, with the wait for the watch" },
+          RESIDENT,
+          ANONYMOUS,
+        ],
+        measure: kubernetesNodes,
+      },
     ],
   },
 ];

@@ -30,7 +30,7 @@ export const kubernetesCommand: Command<BenchContext> = {
   name: "kubernetes",
   short: "Measures how many Kubernetes nodes a store can serve",
   long:
-    "Simulates three Kubernetes API servers. They renew node leases; create, update and delete pods; and\n" +
+    "Simulates three API servers of Kubernetes 1.38. They renew node leases; read and write pods; and\n" +
     "send watch, list and compaction requests. With --nodes, the benchmark runs once and reports rates and\n" +
     "latencies. Otherwise, it searches for the largest number of nodes at which the p99 latency of writes\n" +
     `and of event delivery stays below ${LATENCY_LIMIT_MS} ms. It fails if a watcher loses an event.\n\n` +
@@ -49,7 +49,7 @@ export const kubernetesCommand: Command<BenchContext> = {
     ),
     countFlag("pods-per-node", "number of pods on each node", 30),
     durationFlag("pod-lifetime", "time after which a pod is replaced", "10m0s"),
-    durationFlag("list-interval", "time between two list requests for the same namespace", "5m0s"),
+    durationFlag("list-interval", "time between two list requests for the same namespace", "1m40s"),
     durationFlag("compact-interval", "time between two compactions", "10s"),
     countFlag("seed", "seed for the values and the order of the writes", 1),
     sizeFlag(

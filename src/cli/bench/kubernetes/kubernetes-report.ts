@@ -72,6 +72,7 @@ function runJson(run: RunResult): Record<string, unknown> {
       never_sent: run.unsent,
     },
     events: { ...series(run.events), ...run.delivery },
+    reads: { ...series(run.reads), progress_requests: run.progressRequests },
     lists: { ...series(run.lists), pages: run.listPages, method: run.listMethod },
     key_lists: series(run.keyLists),
     compactions: run.compactions,
@@ -90,6 +91,7 @@ function runText(run: RunResult, style: BarStyle): string {
   const series = {
     writes: run.writes,
     events: run.events,
+    reads: run.reads,
     lists: run.lists,
     "key lists": run.keyLists,
   };
@@ -106,6 +108,7 @@ function runText(run: RunResult, style: BarStyle): string {
     `  Writes:       ${run.leaseWrites} to leases, ${run.podWrites} to pods, ` +
       `${run.unsent} never sent; ${byteSizeText(Math.round(perSecond(run, run.valueBytes)))}/s`,
     `  Events:       ${lost} lost, ${unexpected} unexpected, ${undelivered} not delivered`,
+    `  Reads:        ${run.progressRequests} progress requests`,
     `  Lists:        ${run.listPages} pages through ${run.listMethod}`,
     `  Compactions:  ${run.compactions}`,
     `  Generator:    ${run.generatorCores.toFixed(2)} cores, ` +

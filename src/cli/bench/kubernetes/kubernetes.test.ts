@@ -49,8 +49,9 @@ test("a run delivers every write to three watchers, and leaves no keys", async (
   expect(JSON.parse(out).runs).toMatchObject([
     {
       pods: 600,
-      writes: { leases: 2, pods: 60, never_sent: 0 },
-      events: { latency: { count: 3 * 62 }, lost: 0, undelivered: 0, unexpected: 0 },
+      writes: { leases: 2, pods: 80, never_sent: 0 },
+      events: { latency: { count: 3 * 82 }, lost: 0, undelivered: 0, unexpected: 0 },
+      reads: { latency: { count: 50 } },
       lists: { latency: { count: 1 }, pages: 2, method: "RangeStream" },
       key_lists: { latency: { count: 1 } },
       compactions: 1,
@@ -97,6 +98,7 @@ long.needs("etcd").describe("with an etcd that lacks RangeStream", () => {
       const { out } = await startBenchOn(etcd, ["--nodes=20", "--duration=100ms", "--json"]).ended;
       expect(JSON.parse(out).runs).toMatchObject([
         {
+          reads: { latency: { count: 1 } },
           lists: { pages: 2, method: "Range" },
           key_lists: { latency: { count: 1 } },
           error_count: 0,

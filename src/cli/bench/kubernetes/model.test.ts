@@ -34,13 +34,23 @@ function respond(source: WriteSource, slot: number, response: TxnResponseInit): 
 }
 
 test("all rates are proportional to the number of nodes", () => {
-  expect(ratesPerSecond(WORKLOAD, 1000)).toEqual({ leaseWrites: 100, podWrites: 300, lists: 0.1 });
-  expect(ratesPerSecond(WORKLOAD, 5000)).toEqual({ leaseWrites: 500, podWrites: 1500, lists: 0.5 });
+  expect(ratesPerSecond(WORKLOAD, 1000)).toEqual({
+    leaseWrites: 100,
+    podWrites: 400,
+    reads: 250,
+    lists: 0.1,
+  });
+  expect(ratesPerSecond(WORKLOAD, 5000)).toEqual({
+    leaseWrites: 500,
+    podWrites: 2000,
+    reads: 1250,
+    lists: 0.5,
+  });
 });
 
 test("every node renews its lease once in ten seconds", () => {
-  const writes = takeWrites(100, 1, 800);
-  for (const tenSeconds of [writes.slice(0, 400), writes.slice(400)]) {
+  const writes = takeWrites(100, 1, 1000);
+  for (const tenSeconds of [writes.slice(0, 500), writes.slice(500)]) {
     const leases = tenSeconds.filter(({ resource }) => resource === Resource.leases);
     expect(leases.map(({ object }) => object).sort((a, b) => a - b)).toEqual([
       ...Array(100).keys(),
@@ -51,10 +61,10 @@ test("every node renews its lease once in ten seconds", () => {
 test("every pod is replaced once in its lifetime, with its steps in order", () => {
   const lastSteps = new Map<number, number>();
   const deleted: number[] = [];
-  for (const { resource, object, step } of takeWrites(100, 1, 40 * 600)) {
+  for (const { resource, object, step } of takeWrites(100, 1, 50 * 600)) {
     if (resource !== Resource.pods) continue;
     const last = lastSteps.get(object);
-    if (last !== undefined) expect(step).toBe((last + 1) % 6);
+    if (last !== undefined) expect(step).toBe((last + 1) % 8);
     else expect([PodStep.create, PodStep.delete]).not.toContain(step as never);
     lastSteps.set(object, step);
     if (step === PodStep.delete) deleted.push(object);
@@ -131,8 +141,8 @@ test("each write is guarded by the revision of the previous one, and waits for i
   });
   const name = "/cairn-bench/kubernetes/pods/ns-00000/pod-00000000";
   expect(sent).toEqual([
-    [`${name}-00000`, 9, "put", 1],
-    [`${name}-00000`, 10, "delete", 1],
+    [`${name}-00000`, 9, "put", 0],
+    [`${name}-00000`, 10, "delete", 0],
     [`${name}-00001`, 0, "put", 0],
   ]);
   source.next(0, 0, 0);

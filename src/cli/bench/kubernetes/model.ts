@@ -25,7 +25,10 @@ export const PodStep = {
   running: 2,
   ready: 3,
   terminating: 4,
-  delete: 5,
+  stopped: 5,
+  /** The API server stores the end of the grace period before it deletes the pod. */
+  released: 6,
+  delete: 7,
 } as const;
 
 export const API_SERVERS = 3;
@@ -39,11 +42,13 @@ export const POD_BYTES_MIN = 10_000;
 export const POD_BYTES_MAX = 20_000;
 
 const LEASE_RENEWAL_MS = 10_000;
-const WRITES_PER_POD = 6;
+const WRITES_PER_POD = 8;
+/** The kubelet reads a pod before each of its three status updates, and the API server before each of two deletions. */
+const READS_PER_POD = 5;
 /** Time between the writes to a pod while it starts or terminates. */
 const POD_STEP_MS = 1000;
 /** A run begins with pods in each of these steps, so that its mix of writes is steady at once. */
-const FIRST_STEPS = [PodStep.bind, PodStep.running, PodStep.ready, PodStep.terminating];
+const FIRST_STEPS = Object.values(PodStep).slice(PodStep.bind, PodStep.delete);
 /** History is kept for two compaction intervals, and a compaction may take a third one. */
 const HISTORY_INTERVALS = 3;
 /** Allowance for keys, partly filled pages and fragmentation in the database file. */
@@ -52,6 +57,7 @@ const DATABASE_OVERHEAD = 1.5;
 export interface Rates {
   readonly leaseWrites: number;
   readonly podWrites: number;
+  readonly reads: number;
   readonly lists: number;
 }
 
@@ -64,6 +70,7 @@ export function ratesPerSecond(workload: Workload, nodes: number): Rates {
   return {
     leaseWrites: (nodes * 1000) / LEASE_RENEWAL_MS,
     podWrites: (pods * WRITES_PER_POD * 1000) / workload.podLifetimeMs,
+    reads: (pods * READS_PER_POD * 1000) / workload.podLifetimeMs,
     lists: (countNamespaces(pods) * 1000) / workload.listIntervalMs,
   };
 }

@@ -34,6 +34,9 @@ export interface RunResult {
   readonly unsent: number;
   readonly events: LatencyRecorder;
   readonly delivery: Delivery;
+  /** Reads of the revision, including their wait for the watch. */
+  readonly reads: LatencyRecorder;
+  readonly progressRequests: number;
   readonly lists: LatencyRecorder;
   readonly listPages: number;
   readonly listMethod: ListMethod;

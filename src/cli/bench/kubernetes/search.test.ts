@@ -35,6 +35,8 @@ function runResult(changes: Partial<RunResult>): RunResult {
     valueBytes: 1_000_000,
     unsent: 0,
     events: latencies(1),
+    reads: latencies(1),
+    progressRequests: 1,
     delivery: { lost: 0, undelivered: 0, unexpected: 0 },
     lists: latencies(100),
     listPages: 200,

@@ -1,6 +1,6 @@
 /**
- * One run with a fixed number of nodes whose objects exist already. Writes, lists and compactions
- * follow their schedules while the watchers receive the events.
+ * One run with a fixed number of nodes whose objects exist already. Writes, reads, lists and
+ * compactions follow their schedules while the watchers receive the events.
  */
 import { EtcdError } from "../../../api/index.ts";
 import { type Clock, every, pause } from "../../../io/index.ts";
@@ -20,6 +20,7 @@ import {
   type Workload,
 } from "./model.ts";
 import type { Population } from "./population.ts";
+import { RevisionReads } from "./revision-reads.ts";
 import type { RunResult } from "./run-result.ts";
 import type { Store } from "./store.ts";
 import type { Values } from "./values.ts";
@@ -45,6 +46,7 @@ export interface RunPlan {
 
 /** Maximum number of writes in flight. Further writes wait in the schedule, which needs no memory. */
 export const WRITES_IN_FLIGHT_MAX = 1024;
+const READS_IN_FLIGHT_MAX = 256 * API_SERVERS;
 /** Time after the end of the schedule in which delayed requests may still be sent. */
 const GRACE_MS = 10_000;
 /** Maximum wait for the watchers to be created, or for their next event at the end of a run. */
@@ -58,6 +60,8 @@ export class SteadyRun {
   readonly #source: WriteSource;
   readonly #writes: LoadRun;
   readonly #watchers: Watchers;
+  readonly #revisionReads: RevisionReads;
+  readonly #reads: LoadRun;
   readonly #lister: Lister;
   readonly #keyLister: Lister;
   readonly #totalWrites: number;
@@ -91,6 +95,16 @@ export class SteadyRun {
     };
     this.#writes = new LoadRun(connect, load, this.#source, clock);
     this.#watchers = new Watchers(connect, population);
+    this.#revisionReads = new RevisionReads(this.#watchers, clock);
+    this.#watchers.onPodResponse = (server) => this.#revisionReads.update(server);
+    const reads = {
+      ...load,
+      clients: READS_IN_FLIGHT_MAX,
+      connections: API_SERVERS,
+      total: countAt(rates.reads),
+      ratePerSecond: rates.reads,
+    };
+    this.#reads = new LoadRun(connect, reads, this.#revisionReads, clock);
     const namespaces = countNamespaces(population[Resource.pods].count);
     const lists: ListPlan = {
       method: plan.listMethod,
@@ -155,13 +169,16 @@ export class SteadyRun {
     const { written } = this.#source;
     const watchers = this.#watchers;
     // If connecting fails, `run` below reports the error and closes the other connections.
-    await this.#writes.connect().catch(() => this.#stopLoad());
+    await Promise.all([this.#writes.connect(), this.#reads.connect()]).catch(() =>
+      this.#stopLoad(),
+    );
     const beganMs = clock.monotonicMs();
     const cpuBefore = process.cpuUsage();
     this.#lastTickMs = beganMs;
     const ticker = every(clock, TICK_MS, () => this.#tick());
     const parts = [
       this.#writes.run(),
+      this.#reads.run(),
       this.#lister.run(revision, signal),
       this.#keyLister.run(revision, signal),
       this.#compactPeriodically(revision, beganMs),
@@ -170,11 +187,19 @@ export class SteadyRun {
     // After an error, the writes in flight must end before the cleanup deletes their keys.
     await Promise.allSettled(parts.map((part) => part.catch(() => this.#stopLoad())));
     ticker.cancel();
-    const [{ unsent, errors }] = await Promise.all(parts);
+    const [{ unsent, errors }, reads] = await Promise.all(parts);
     const elapsedMs = clock.monotonicMs() - beganMs;
     const cpu = process.cpuUsage(cpuBefore);
     const endedEarly = signal.aborted;
-    await this.#waitForWatchers(() => watchers.haveReached(written));
+    await this.#waitForWatchers(() => {
+      this.#revisionReads.updateAll();
+      return watchers.haveReached(written) && this.#revisionReads.waitingCount === 0;
+    });
+    for (const { text, count } of reads.errors.rows()) errors.add(`read: ${text}`, count);
+    const unfinished = reads.unsent + this.#revisionReads.waitingCount;
+    if (unfinished > 0 && !this.#isInterrupted) {
+      errors.add("read: never sent, or the watch never reached its revision", unfinished);
+    }
     if (watchers.error !== null) errors.add(watchers.error);
     return {
       nodes: this.#population[Resource.leases].count,
@@ -189,6 +214,8 @@ export class SteadyRun {
       unsent,
       events: watchers.latencies,
       delivery: watchers.verify(written, !this.hasFailedWrites),
+      reads: this.#revisionReads.latencies,
+      progressRequests: this.#revisionReads.progressRequests,
       lists: this.#lister.latencies,
       listPages: this.#lister.pageCount,
       listMethod: this.#plan.listMethod,
@@ -230,8 +257,9 @@ export class SteadyRun {
     }
   }
 
-  /** Measures how late the generator's timers fire, and ends a run that has failed. */
+  /** Measures how late the generator's timers fire, repeats progress requests, and ends a run that has failed. */
   #tick(): void {
+    this.#revisionReads.updateAll();
     const now = this.#deps.clock.monotonicMs();
     // A long pause also counts for each tick that it suppressed.
     let delayMs = now - this.#lastTickMs - TICK_MS;
@@ -242,7 +270,7 @@ export class SteadyRun {
     this.#lastTickMs = now;
     const slowMax = this.#totalWrites / 100;
     const hasFailed =
-      this.#writes.errors.total > 0 ||
+      this.#writes.errors.total + this.#reads.errors.total > 0 ||
       this.#source.slowCount > slowMax ||
       this.#watchers.slowCount > slowMax * API_SERVERS;
     // Without one of its watches, the rest of a run would measure a lighter load.
@@ -252,6 +280,7 @@ export class SteadyRun {
   #stopLoad(): void {
     this.#stopped.abort();
     this.#writes.stop();
+    this.#reads.stop();
   }
 
   /** Waits for a condition, as long as the watchers make progress. */

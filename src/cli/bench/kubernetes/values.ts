@@ -57,7 +57,7 @@ export class Values {
     scheduledMs: number,
   ): Uint8Array {
     const identity = hashPair(hashPair(this.#seed + resource, object), generation);
-    const spread = POD_BYTES_MAX - POD_BYTES_MIN - PodStep.terminating * GROWTH_BYTES;
+    const spread = POD_BYTES_MAX - POD_BYTES_MIN - PodStep.released * GROWTH_BYTES;
     const podBytes = POD_BYTES_MIN + (hashPair(identity, 0) % spread) + step * GROWTH_BYTES;
     const length = resource === Resource.pods ? podBytes : LEASE_BYTES;
     const start = identity % (TEXT_BYTES - POD_BYTES_MAX);

@@ -16,7 +16,7 @@ const key = objectKey(Resource.pods, 1, 0).slice();
 const value = new Values(1).build(Resource.pods, 1, 0, PodStep.bind, 90);
 
 function update(mod_revision: number): EventInit {
-  return { kv: { key, value, mod_revision, version: 2 }, prev_kv: { key, value } };
+  return { kv: { key, value, mod_revision, version: 2 } };
 }
 
 function createWatchers(): Watchers {
@@ -44,7 +44,7 @@ function verify(revisions: number[], allSucceeded = true) {
 }
 
 test("events are timed from the schedule, however the stream is split", () => {
-  const deletion = { type: 1, kv: { key, mod_revision: 301 }, prev_kv: { key, value } };
+  const deletion = { type: 1, kv: { key, mod_revision: 301 } };
   for (const step of [1, 2, 7, 100, 16_384, 1e6]) {
     const watchers = createWatchers();
     deliver(watchers, 3, { header: { revision: 1, cluster_id: 2n ** 64n - 1n } }, step);
@@ -66,12 +66,26 @@ test("lost, late, repeated and foreign events are told apart", () => {
   expect(verify([5, 7, 8, 9], false)).toEqual(none);
 });
 
-test("a canceled watch and a missing previous value are errors", () => {
+test("a watch advances with events and progress notifications, and no event may precede those", () => {
+  const watchers = createWatchers();
+  const revisions = [
+    { header: { revision: 9 }, created: true },
+    { header: { revision: 9 }, events: [update(5)] },
+    { header: { revision: 8 }, watch_id: -1 },
+    { header: { revision: 9 }, events: [update(7)] },
+  ].map((response) => {
+    deliver(watchers, 4, response);
+    return watchers.podRevision(1);
+  });
+  expect(revisions).toEqual([0, 5, 8, 8]);
+  expect(watchers.verify([new RevisionTally(), new RevisionTally()], false).unexpected).toBe(1);
+});
+
+test("a canceled watch and an event of another writer are errors", () => {
   const errors = [
     { canceled: true, cancel_reason: "permission denied" },
     { canceled: true, compact_revision: 8 },
-    { events: [{ ...update(5), prev_kv: undefined }] },
-    { events: [{ kv: { ...update(5).kv, version: 1 } }] },
+    { events: [update(5)] },
     { events: [{ kv: { key, mod_revision: 5, version: 1 } }] },
   ].map((response) => {
     const watchers = createWatchers();
@@ -81,7 +95,6 @@ test("a canceled watch and a missing previous value are errors", () => {
   expect(errors).toEqual([
     "a watch was canceled: permission denied",
     "a watch was canceled: the next revision that the watch needed was compacted",
-    "a watch received an event without its previous value",
     null,
     "a watch received an event that this benchmark did not cause",
   ]);

@@ -1,5 +1,5 @@
 /**
- * The watches of the API servers: each one watches leases and pods with previous values, on one
+ * The watches of the API servers: each one watches leases and pods without previous values, on one
  * connection per resource. Events are timed and counted without copying or decoding their values.
  */
 import { encodeWatchRequest } from "../../../api/index.ts";
@@ -11,12 +11,15 @@ import { FieldScanner, type FieldVisitor, NESTED } from "../wire/field-scanner.t
 import { parsePodNumber, resourceRange } from "./keys.ts";
 import { API_SERVERS, Resource } from "./model.ts";
 import type { Population } from "./population.ts";
+import type { PodWatches } from "./revision-reads.ts";
 import { type Delivery, LATENCY_LIMIT_MS } from "./run-result.ts";
 import { parseScheduledMs, STAMP_BYTES } from "./values.ts";
 import { RevisionTally } from "./write-source.ts";
 
 const WatchField = {
   response: 0,
+  header: 1,
+  revision: 1_03,
   created: 3,
   canceled: 4,
   compactRevision: 5,
@@ -26,18 +29,19 @@ const WatchField = {
   kv: 11_02,
   key: 11_02_01,
   modRevision: 11_02_03,
-  version: 11_02_04,
   value: 11_02_05,
-  previousKv: 11_03,
 } as const;
 const TEXT_BYTES = 128;
+const PROGRESS_REQUEST = envelope((writer) => encodeWatchRequest(writer, { progress_request: {} }));
 
-export class Watchers implements CallListener {
+export class Watchers implements CallListener, PodWatches {
   readonly latencies = new LatencyRecorder();
   /** Number of events that reached the latency limit. */
   slowCount = 0;
   /** The first error that ended a watch. An API server would have to list everything again. */
   error: string | null = null;
+  /** Called after an API server has received a part of its watch on pods. */
+  onPodResponse: ((server: number) => void) | null = null;
   readonly #connections: LoadConnections;
   readonly #streams: WatchStream[];
 
@@ -58,11 +62,11 @@ export class Watchers implements CallListener {
   /** Requests the events after `revision`. */
   async open(revision: number): Promise<void> {
     await this.#connections.open();
-    for (const [slot, { resource }] of this.#streams.entries()) {
+    for (const [slot, stream] of this.#streams.entries()) {
+      stream.revision = revision;
       const create_request = {
-        ...resourceRange(resource),
+        ...resourceRange(stream.resource),
         start_revision: revision + 1,
-        prev_kv: true,
         progress_notify: true,
       };
       const request = envelope((writer) => encodeWatchRequest(writer, { create_request }));
@@ -75,6 +79,17 @@ export class Watchers implements CallListener {
 
   close(): void {
     this.#connections.close();
+  }
+
+  podRevision(server: number): number {
+    return this.#streams[API_SERVERS + server]!.revision;
+  }
+
+  requestPodProgress(server: number): boolean {
+    const connection = this.#connections.of(API_SERVERS + server);
+    if (!connection?.send(API_SERVERS + server, PROGRESS_REQUEST)) return false;
+    connection.flush();
+    return true;
   }
 
   /** Returns true if every watcher has received the latest write to its resource. */
@@ -118,6 +133,7 @@ export class Watchers implements CallListener {
     const stream = this.#streams[slot]!;
     stream.receivedMs = atMs;
     if (!stream.scanner.push(bytes, from, to)) this.fail("a watch response is malformed");
+    if (stream.resource === Resource.pods) this.onPodResponse?.(slot - API_SERVERS);
   }
 
   onAnswer(_slot: number, code: number, message: string): void {
@@ -139,16 +155,19 @@ class WatchStream implements FieldVisitor {
   readonly received = new RevisionTally();
   receivedMs = 0;
   isCreated = false;
+  /** Number of events that did not follow the latest event or progress notification. */
   disorderedCount = 0;
+  /** Revision of the latest event or progress notification. */
+  revision = 0;
   readonly #owner: Watchers;
   readonly #deletionsMs: Float64Array;
   #isCanceled = false;
   #cancelReason = "no reason given";
+  /** Revision in the header of the response that is being read, or 0 once that is no progress notification. */
+  #progressRevision = 0;
   // The fields of the event that is being read.
   #isDeletion = false;
-  #hasPrevious = false;
-  #revision = 0;
-  #version = 0;
+  #modRevision = 0;
   #scheduledMs = -1;
 
   constructor(owner: Watchers, resource: Resource, deletionsMs: Float64Array) {
@@ -159,6 +178,7 @@ class WatchStream implements FieldVisitor {
 
   select(path: number): number {
     switch (path) {
+      case WatchField.header:
       case WatchField.event:
       case WatchField.kv:
         return NESTED;
@@ -166,9 +186,6 @@ class WatchStream implements FieldVisitor {
         return this.#isDeletion ? TEXT_BYTES : 0;
       case WatchField.value:
         return STAMP_BYTES;
-      case WatchField.previousKv:
-        this.#hasPrevious = true;
-        return 0;
       case WatchField.cancelReason:
         return TEXT_BYTES;
       default:
@@ -177,12 +194,14 @@ class WatchStream implements FieldVisitor {
   }
 
   onNumber(path: number, value: number): void {
-    if (path === WatchField.modRevision) this.#revision = value;
-    else if (path === WatchField.version) this.#version = value;
+    if (path === WatchField.modRevision) this.#modRevision = value;
+    else if (path === WatchField.revision) this.#progressRevision = value;
     else if (value === 0) return;
     else if (path === WatchField.type) this.#isDeletion = true;
-    else if (path === WatchField.created) this.isCreated = true;
-    else if (path === WatchField.canceled) this.#isCanceled = true;
+    else if (path === WatchField.created) {
+      this.isCreated = true;
+      this.#progressRevision = 0;
+    } else if (path === WatchField.canceled) this.#isCanceled = true;
     else if (path === WatchField.compactRevision) {
       this.#isCanceled = true;
       this.#cancelReason = "the next revision that the watch needed was compacted";
@@ -200,25 +219,24 @@ class WatchStream implements FieldVisitor {
     if (path === WatchField.event) this.#endEvent();
     else if (path === WatchField.response && this.#isCanceled) {
       this.#owner.fail(`a watch was canceled: ${this.#cancelReason}`);
+    } else if (path === WatchField.response) {
+      this.revision = Math.max(this.revision, this.#progressRevision);
     }
   }
 
   #endEvent(): void {
-    if (this.#revision <= this.received.latest) {
+    if (this.#modRevision <= this.revision) {
       this.disorderedCount++;
     } else if (this.#scheduledMs < 0) {
       this.#owner.fail("a watch received an event that this benchmark did not cause");
     } else {
-      this.received.add(this.#revision);
+      this.revision = this.#modRevision;
+      this.received.add(this.#modRevision);
       this.#owner.record(this.receivedMs - this.#scheduledMs);
     }
-    if (!this.#hasPrevious && this.#version !== 1) {
-      this.#owner.fail("a watch received an event without its previous value");
-    }
+    this.#progressRevision = 0;
     this.#isDeletion = false;
-    this.#hasPrevious = false;
-    this.#revision = 0;
-    this.#version = 0;
+    this.#modRevision = 0;
     this.#scheduledMs = -1;
   }
 }

@@ -1,7 +1,6 @@
 /**
  * Turns a schedule into the transactions that kube-apiserver sends. Each one compares the key's mod
- * revision with the latest known one (0 for a new object) and then puts or deletes the key. Updates
- * and deletions read the key if the comparison fails.
+ * revision with the latest known one (0 for a new object) and then puts or deletes the key.
  *
  * Invariant: an object has at most one write in flight, because the next one needs its revision.
  */
@@ -104,7 +103,6 @@ export class WriteSource implements RequestSource {
         success: [
           value === null ? { request_delete_range: { key } } : { request_put: { key, value } },
         ],
-        failure: mod_revision === 0 ? undefined : [{ request_range: { key } }],
       }),
     );
   }

@@ -45,7 +45,7 @@ export interface CallListener {
 export interface LoadConnections {
   readonly size: number;
   open(): Promise<void>;
-  of(slot: number): Pick<LoadConnection, "start" | "flush"> | null;
+  of(slot: number): Pick<LoadConnection, "start" | "send" | "flush"> | null;
   abandon(index: number, reason: string): void;
   close(): void;
 }

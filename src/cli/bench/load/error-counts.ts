@@ -9,10 +9,10 @@ export class ErrorCounts {
   total = 0;
   readonly #counts = new Map<string, number>();
 
-  add(text: string): void {
-    this.total++;
+  add(text: string, count = 1): void {
+    this.total += count;
     const key = this.#counts.has(text) || this.#counts.size < TEXTS_MAX ? text : OTHERS;
-    this.#counts.set(key, (this.#counts.get(key) ?? 0) + 1);
+    this.#counts.set(key, (this.#counts.get(key) ?? 0) + count);
   }
 
   /** Returns the counts, most frequent first. */

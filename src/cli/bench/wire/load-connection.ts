@@ -134,6 +134,11 @@ export class LoadConnection {
     if (this.#send.isExhausted) this.#retired = true;
   }
 
+  /** Adds a short message to a call that was started without `isLast`. Returns false if it cannot be sent now. */
+  send(slot: number, message: Uint8Array): boolean {
+    return this.#send.add(slot, message);
+  }
+
   flush(): void {
     const bytes = this.#send.take();
     if (bytes !== null && !this.#lost) this.#socket.write(bytes);

@@ -20,6 +20,24 @@ test("a request that fits goes out as one HEADERS and one DATA frame", () => {
   expect(side.take()).toBeNull();
 });
 
+test.each([3, 20_000])(
+  "a stream that began with %d bytes takes more within its window",
+  (bytes) => {
+    const side = newSide();
+    const message = Uint8Array.of(8, 9);
+    side.start(6, Uint8Array.of(1), true);
+    side.start(7, new Uint8Array(bytes), false);
+    side.setStreamWindow(bytes + 3);
+    side.take();
+    expect([6, 7, 7].map((slot) => side.add(slot, message))).toEqual([false, true, false]);
+    expect(parseFrames(Buffer.from(side.take()!))).toMatchObject([{ flags: 0, streamId: 3 }]);
+    side.addWindow(3, 3);
+    expect(side.add(7, message)).toBe(true);
+    side.finish(3);
+    expect(side.add(7, message)).toBe(false);
+  },
+);
+
 test("whatever the windows are, all bytes leave in order and never more than allowed", async () => {
   const sizes = fc.array(fc.integer({ min: 1, max: 200_000 }), { minLength: 1, maxLength: 6 });
   const smallGrants = fc.array(fc.integer({ min: 1, max: 90_000 }), { maxLength: 8 });

@@ -45,6 +45,8 @@ export class SendSide {
   #nextStreamId = 1;
   head: RepeatedBlock;
   #waiting: Waiting[] = [];
+  /** Windows of the streams that take further messages. */
+  readonly #openWindows = new Map<number, number>();
 
   /** `head` has the names and values of all requests' headers in turns. */
   constructor(head: readonly string[]) {
@@ -76,6 +78,7 @@ export class SendSide {
     if (isFree && fits) {
       const streamId = this.#open(slot);
       this.#data(streamId, message, 0, length, isLast);
+      if (!isLast) this.#openWindows.set(streamId, this.#streamWindowBytes - length);
       return;
     }
     this.#waiting.push({
@@ -87,6 +90,18 @@ export class SendSide {
       windowBytes: 0,
     });
     this.pump();
+  }
+
+  /** Adds a message to the open stream of a slot. Returns false unless it fits into one frame now. */
+  add(slot: number, message: Uint8Array): boolean {
+    for (const [streamId, windowBytes] of this.#openWindows) {
+      if (this.streams.get(streamId) !== slot) continue;
+      if (message.length > Math.min(this.#windowBytes, windowBytes, this.frameBytesMax)) break;
+      this.#data(streamId, message, 0, message.length, false);
+      this.#openWindows.set(streamId, windowBytes - message.length);
+      return true;
+    }
+    return false;
   }
 
   /** Sends waiting requests as far as the windows allow. */
@@ -111,7 +126,9 @@ export class SendSide {
       );
       first.sentBytes += count;
       first.windowBytes -= count;
-      if (count === left) this.#waiting.shift();
+      if (count < left) continue;
+      this.#waiting.shift();
+      if (!first.isLast) this.#openWindows.set(first.streamId, first.windowBytes);
     }
   }
 
@@ -121,6 +138,7 @@ export class SendSide {
    */
   finish(streamId: number): boolean {
     this.streams.delete(streamId);
+    if (this.#openWindows.size > 0) this.#openWindows.delete(streamId);
     if (this.#waiting[0]?.streamId !== streamId) return false;
     this.#waiting.shift();
     return true;
@@ -129,13 +147,22 @@ export class SendSide {
   addWindow(streamId: number, increment: number): void {
     if (streamId === 0) this.#windowBytes += increment;
     else if (this.#waiting[0]?.streamId === streamId) this.#waiting[0].windowBytes += increment;
+    else this.#growOpenWindow(streamId, increment);
     this.pump();
   }
 
   setStreamWindow(bytes: number): void {
     const first = this.#waiting[0];
     if (first !== undefined) first.windowBytes += bytes - this.#streamWindowBytes;
+    for (const streamId of this.#openWindows.keys()) {
+      this.#growOpenWindow(streamId, bytes - this.#streamWindowBytes);
+    }
     this.#streamWindowBytes = bytes;
+  }
+
+  #growOpenWindow(streamId: number, increment: number): void {
+    const windowBytes = this.#openWindows.get(streamId);
+    if (windowBytes !== undefined) this.#openWindows.set(streamId, windowBytes + increment);
   }
 
   /** Returns a copy of the ready bytes, which the socket may keep, or null. */
