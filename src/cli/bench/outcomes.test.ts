@@ -11,6 +11,7 @@ import { startScriptedMember } from "../testing/scripted-member.ts";
 import { DiskJobs } from "./disk/disk-jobs.ts";
 import { benchProgram } from "./index.ts";
 import { Benchmark } from "./kubernetes/benchmark.ts";
+import { RevisionReads } from "./kubernetes/revision-reads.ts";
 import { Store } from "./kubernetes/store.ts";
 import { Watchers } from "./kubernetes/watchers.ts";
 import { WatchRun } from "./load/watch-run.ts";
@@ -186,6 +187,36 @@ test("kubernetes succeeds on a real member, unless it is interrupted or loses an
   waits.mockRestore();
   using _ = spyOn(Watchers.prototype, "verify").mockReturnValue({ lost: 1, unexpected: 0 });
   expect((await bench(line, member.endpoint)).outcome).toMatch(/^exit 1: .* lost 1 events/);
+});
+
+test("kubernetes requests progress for a read, and reports the reads that fail", async () => {
+  await using member = await startLocalMember();
+  const line = `${KUBERNETES} --pod-lifetime=24h --json`;
+  const run = async () => JSON.parse((await bench(line, member.endpoint)).stdout).runs[0];
+  // No pod changes, so only a progress notification tells the watches of the second revision.
+  const { mark } = Store.prototype;
+  using _ = spyOn(Store.prototype, "mark").mockImplementation(async function () {
+    const first = await mark.call(this, 0);
+    await mark.call(this, 0);
+    return first;
+  });
+  // The watches stay behind until the load has ended, so the run must wait for its last read.
+  using ends = spyOn(Watchers.prototype, "haveReached");
+  const { requestPodProgress } = Watchers.prototype;
+  using requests = spyOn(Watchers.prototype, "requestPodProgress");
+  requests.mockImplementation(function (server) {
+    return ends.mock.contexts.includes(this) && requestPodProgress.call(this, server);
+  });
+  const { reads, errors } = await run();
+  expect([reads.latency.count, errors]).toEqual([1, {}]);
+  expect(reads.progress_requests).toBeGreaterThan(0);
+  requests.mockImplementation(function () {
+    this.fail("a watch has failed");
+  });
+  expect(Object.keys((await run()).errors).join()).toContain("never reached its revision");
+  requests.mockRestore();
+  using _answers = spyOn(RevisionReads.prototype, "onResponse").mockReturnValue("wrong");
+  expect((await run()).errors).toEqual({ "read: wrong": 1 });
 });
 
 test("disk needs a directory with enough space", async () => {

@@ -270,7 +270,7 @@ export class SteadyRun {
     this.#lastTickMs = now;
     const slowMax = this.#totalWrites / 100;
     const hasFailed =
-      this.#writes.errors.total + this.#reads.errors.total > 0 ||
+      this.#writes.errors.total > 0 ||
       this.#source.slowCount > slowMax ||
       this.#watchers.slowCount > slowMax * API_SERVERS;
     // Without one of its watches, the rest of a run would measure a lighter load.
