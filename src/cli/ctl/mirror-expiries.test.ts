@@ -104,6 +104,18 @@ test("a copy that has expired while the source was unreachable is written again"
   expect(copy().value).toBe("v");
 });
 
+test("an expired copy is not written again from a version whose event is still to come", async () => {
+  const { source, pass, renew, copy } = mirrored();
+  await pass(1000);
+  source.isAway = true;
+  await pass(2 * TTL_MS);
+  renew();
+  source.kv = { ...LEASED, value: utf8("later"), lease: 0n, mod_revision: 6 };
+  source.isAway = false;
+  await pass(1000);
+  expect(copy()).toBeUndefined();
+});
+
 test.each([
   [4, "v"],
   [3, undefined],

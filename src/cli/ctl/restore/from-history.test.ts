@@ -1,6 +1,7 @@
 import { afterAll, beforeAll, describe, expect, spyOn, test } from "bun:test";
 import { startControlMember } from "../testing/control-member.ts";
 import { GrpcStore } from "../transfer/grpc-store.ts";
+import { usesHistory } from "./from-history.ts";
 
 test("without an archive, a confirmed restore returns all keys, and can be undone", async () => {
   await using member = await startControlMember();
@@ -19,6 +20,15 @@ test("without an archive, a confirmed restore returns all keys, and can be undon
   expect(await content()).toBe("a\n1\n");
   await member.run("cairn restore --at 4 --yes");
   expect(await content()).toBe("a\n2\nb\n2\n");
+});
+
+test.each([
+  [{}, true],
+  [{ has_archive: true }, false],
+  [{ has_namespace: true }, false],
+])("with the response %j, a restore uses the history: %p", async (known, expected) => {
+  const session = { client: { history: { revisionAt: async () => known } } };
+  expect(await usesHistory(session, { changed: () => false })).toBe(expected);
 });
 
 const CHANGED = [7, /concurrent writes changed 1 key during the restore; stop the writers/];
