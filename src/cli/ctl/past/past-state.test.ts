@@ -1,9 +1,10 @@
-import { expect, test } from "bun:test";
+import { expect, spyOn, test } from "bun:test";
 import { errCompacted } from "../../../api/index.ts";
 import { ArchiveFixture } from "../../../archive/testing/archive-fixture.ts";
 import { ArchivingMember } from "../../../archive/testing/archived-log.ts";
 import { FaultDisk } from "../../../io/testing/fault-disk.ts";
-import { archivePlace, lookUp } from "./past-state.ts";
+import * as archived from "./archived-state.ts";
+import { archivePlace, lookUp, PastState } from "./past-state.ts";
 import { restoreHistory } from "./restore-history.ts";
 
 function place(archive, memberEndpoint, ownEndpoint = "") {
@@ -69,4 +70,13 @@ test.each([
 ])("the time of a raised revision is left to the archive: %j", async (response, revision) => {
   const session = { client: { history: { revisionAt: async () => response } } };
   expect(await lookUp(session, 1000)).toMatchObject({ revision });
+});
+
+test("a state from an archive is not compared by the members' history", async () => {
+  const known = { compact_revision: 5, archive: "file:///a", archive_endpoint: "" };
+  const session = { client: { history: { revisionAt: async () => known } } };
+  using _ = spyOn(archived, "openArchivedState").mockResolvedValue({ revision: 4 });
+  const stateAt = (revision) => PastState.open(session, { text: () => "" }, { revision });
+  expect((await stateAt(4)).liveSession()).toBeNull();
+  expect((await stateAt(5)).liveSession()).toBe(session);
 });
