@@ -56,7 +56,7 @@ const status: Command<ControlContext> = {
     "Certificates that expire within 30 days are listed on standard error. The formats json and fields list " +
     "all certificates.",
   async run(context, flags) {
-    await withSession(context, flags, async (session) => {
+    const work = async (session: Session): Promise<void> => {
       const answers: EndpointStatus[] = [];
       let failed = false;
       for (const endpoint of await chosenEndpoints(session, flags)) {
@@ -75,7 +75,8 @@ const status: Command<ControlContext> = {
         context.io.stderr.write(expiryWarnings(endpoint, expiries, context.clock.wallMs()));
       }
       if (failed) throw new ExitError(ExitCode.error, null);
-    });
+    };
+    await withSession(context, flags, work, { mayTakeOver: true });
   },
 };
 
