@@ -133,7 +133,9 @@ test("what was before a missing object is restored, and the error says how", asy
   const [before, after] = [log.moments[7]!, log.moments[9]!];
   expect((await fixture.restore({ kind: "time", wallMs: before.wallMs - 1 })).index).toBe(7);
   const newest = fixture.restore({ kind: "newest" });
-  await expect(newest).rejects.toThrow(/objects \d+ to \d+ are missing.* --entry 8 --with-users$/);
+  await expect(newest).rejects.toThrow(
+    /objects \d+ to \d+ are missing.* --entry 8 --with-users --data-dir DIR$/,
+  );
   expect((await fixture.restore({ kind: "entry", index: 8 })).index).toBe(8);
   const { moments } = await surveyTimeline(log.files, timeline);
   expect(moments!.newest.index).toBe(after.index);
