@@ -139,7 +139,7 @@ onMachine.describe("on a machine with Debian's etcd", () => {
       ./cairn ctl --dial-timeout 2m --command-timeout 2m put greeting hello
       grep 'a purge of the package etcd-server would delete' /tmp/log
       dpkg --purge etcd-server
-      until grep '"error".*has removed.*cairn ctl snapshot save FILE' /tmp/log; do sleep 0.1; done
+      until grep '"error".*has removed.*cairn ctl --endpoints URL snapshot save FILE' /tmp/log; do sleep 0.1; done
       ./cairn ctl --command-timeout 2m put greeting later
       ./cairn ctl snapshot save /tmp/rescued.db
       ./cairn util get /tmp/rescued.db greeting | grep later

@@ -75,9 +75,10 @@ export function disposableMachine(executable: string) {
   /** Runs commands as root on a copy of this machine, which is then discarded. Returns their output. */
   function onMachine(commands: string): string {
     const namespaces = ["--mount", "--net", "--pid", "--fork", "--kill-child"];
+    // unshare ignores SIGTERM while its child runs.
     const run = Bun.spawnSync(
       ["unshare", ...namespaces, "bash", "-c", ENTER, "-", PRELUDE + commands],
-      { cwd: work, timeout: WAIT_MS },
+      { cwd: work, timeout: WAIT_MS, killSignal: "SIGKILL" },
     );
     const output = `${run.stdout}${run.stderr}`;
     expect(run.exitCode, output).toBe(0);
