@@ -4,6 +4,9 @@
 /** A test that takes longer hangs. */
 export const TEST_MS = 600_000;
 
+/** For a simulation that bounds its own turns, and whose many seeds may take longer than `TEST_MS`. */
+export const NO_TIMEOUT = 0;
+
 /** For one condition: a start, an answer, a line of a log. */
 export const WAIT_MS = 120_000;
 

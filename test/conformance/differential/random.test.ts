@@ -14,7 +14,6 @@ import { RandomSequence } from "./random-sequence.ts";
 import type { Side } from "./side.ts";
 
 const stepCount = Number(process.env.CAIRN_DIFFERENTIAL_STEPS ?? runs(800));
-const runMilliseconds = TEST_MS + stepCount * 20;
 const unavailable = 14;
 const everything = { key: "\0", range_end: "\0" };
 
@@ -84,7 +83,7 @@ needs("etcd").describe("differential: random sequences", () => {
       }
       await compareFinalStates(pair, compacted);
     },
-    runMilliseconds,
+    TEST_MS + stepCount * 20,
   );
 });
 

@@ -118,7 +118,7 @@ long.describe("--create", () => {
         expect([existsSync(site.locate("new")), site.bucket.names("")], line).toEqual([false, []]);
       }
     }
-  }, 300_000);
+  });
 
   test("leaves a bucket that serves no keys if it fails, until it is repeated", async () => {
     await site.write("source", {}, { a: "1" });

@@ -23,7 +23,7 @@ function useServer(start) {
   beforeAll(async () => {
     project = await createProject();
     server = await start();
-  }, WAIT_MS);
+  });
   afterAll(async () => {
     await server?.stop();
     rmSync(project, { recursive: true });

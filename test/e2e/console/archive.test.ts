@@ -14,9 +14,9 @@ import { call } from "./users.ts";
 const ARCHIVE = `s3://${BUCKET}/console`;
 
 describeInBrowser("the console's archive", (browser) => {
-  long.needs({ minio: Bun.which("minio") !== null }).test(
-    "its ranges leave out a gap, and its lag outlives a leader",
-    async () => {
+  long
+    .needs({ minio: Bun.which("minio") !== null })
+    .test("its ranges leave out a gap, and its lag outlives a leader", async () => {
       const s3 = await startS3("minio");
       await using _ = { [Symbol.asyncDispose]: s3.stop };
       const { AWS_ACCESS_KEY_ID: accessKeyId, AWS_SECRET_ACCESS_KEY: secretAccessKey } =
@@ -130,7 +130,5 @@ describeInBrowser("the console's archive", (browser) => {
       expect(Number(/^cairn_archive_lag_seconds (.*)/m.exec(metrics)[1])).toBeGreaterThan(11);
       await tab.open("/archive");
       await see("The archive is behind.");
-    },
-    240_000,
-  );
+    });
 });

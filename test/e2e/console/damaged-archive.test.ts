@@ -75,7 +75,7 @@ describeInBrowser("the console with a failing archive", (browser) => {
     await tab.see("cannot show the archive's contents until");
     await tab.see(`cairn util restore --from file://${directory} --data-dir`);
     await tab.checkView("archive-restarted");
-  }, 180_000);
+  });
 
   test.each(["empty", "truncated"])(
     "a log object that is %s is left out of the ranges, also after a restart",
@@ -109,7 +109,6 @@ describeInBrowser("the console with a failing archive", (browser) => {
       await tab.see(`cairn archive verify file://${directory}`);
       await tab.checkView(`archive-${kind}`);
     },
-    180_000,
   );
 
   test("an object that verify has found corrupt ends the range", async () => {
@@ -137,7 +136,7 @@ describeInBrowser("the console with a failing archive", (browser) => {
     await tab.see("Other times cannot be restored");
     expect(await tab.page.innerText("main")).not.toContain("can restore any point in time");
     await tab.checkView("archive-corrupt");
-  }, 180_000);
+  });
 
   test("a loss that a follower's page finds makes the leader write a new base", async () => {
     await using archived = await startArchived(3);
@@ -156,5 +155,5 @@ describeInBrowser("the console with a failing archive", (browser) => {
     });
     await tab.open("/archive");
     await tab.see("can restore any point in time");
-  }, 180_000);
+  });
 });

@@ -70,7 +70,7 @@ describeInBrowser("the console of two members with a witness", (browser) => {
     await tab.follow("Archive");
     await see("cannot be restored while one of its two voters is missing");
     expect(await page.innerText("main")).not.toContain("ctl restore");
-  }, 180_000);
+  });
 
   test("with a cut link, both sides name the holder, also after a restart", async () => {
     await using store = witnessDirectory();
@@ -99,7 +99,7 @@ describeInBrowser("the console of two members with a witness", (browser) => {
     await waiting.checkView("pair-restarted");
     cluster.links.heal();
     for (const { see } of [first, second]) await see(EITHER);
-  }, 180_000);
+  });
 
   test("a holder whose location has vanished is first told to put it back", async () => {
     await using store = witnessDirectory();
@@ -121,5 +121,5 @@ describeInBrowser("the console of two members with a witness", (browser) => {
     };
     await until(() => putBack().catch(() => false));
     await tab.see(/Only m1 can continue alone.*the cluster accepts writes/);
-  }, 180_000);
+  });
 });

@@ -16,9 +16,9 @@ const messageOf = (call) =>
     ({ message }) => message,
   );
 
-long.needs("root", { "a loop device": hasLoopDevices }).test(
-  "a store on a full disk fails with the cause, and resumes by itself",
-  async () => {
+long
+  .needs("root", { "a loop device": hasLoopDevices })
+  .test("a store on a full disk fails with the cause, and resumes by itself", async () => {
     const root = mkdtempSync(join(tmpdir(), "cairn-full-"));
     const disk = mountSmallDisk(join(root, "disk"), 32 << 20);
     onTestFinished(() => {
@@ -48,6 +48,4 @@ long.needs("root", { "a loop device": hasLoopDevices }).test(
     disk.empty();
     await until(async () => (await messageOf(kv.put("key", "value"))) === "");
     expect(await kv.count("kept")).toBe(1);
-  },
-  120_000,
-);
+  });

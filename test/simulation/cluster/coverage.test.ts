@@ -8,7 +8,7 @@ import { FLAG_GROUPS } from "../../../src/member/settings/index.ts";
 import { ENTRY_COMMAND } from "../../../src/raft/index.ts";
 import { CommandKind, kindOf } from "../../../src/state/machine/index.ts";
 import { StateMachine } from "../../../src/state/machine/state-machine.ts";
-import { TEST_MS } from "../../support/limits.ts";
+import { NO_TIMEOUT } from "../../support/limits.ts";
 import { long } from "../../support/marks.ts";
 import { expectNoViolation } from "../archive/stage-run.ts";
 import { runLifecycleSeed } from "../lifecycle/run.ts";
@@ -99,5 +99,5 @@ long.test(
     }
     expect([...missing.values()]).toEqual([]);
   },
-  3 * TEST_MS,
+  NO_TIMEOUT,
 );

@@ -14,6 +14,7 @@ import { forEachSeed, runs } from "../../../src/io/testing/test-seed.ts";
 import { Member } from "../../../src/server/index.ts";
 import { testMemberOptions } from "../../../src/server/testing/stand-ins.ts";
 import { openFiles } from "../../../src/server/wiring/member-state.ts";
+import { NO_TIMEOUT } from "../../support/limits.ts";
 import { long } from "../../support/marks.ts";
 import { simCall } from "../clients/sim-call.ts";
 
@@ -23,8 +24,6 @@ const KEYS = 12;
 const ROUNDS = 6;
 const STEPS_PER_ROUND = 60;
 const LARGE_VALUE_BYTES = 300_000;
-/** A run bounds its own turns, and many seeds take more than the default timeout. */
-const NO_TIMEOUT = 0;
 
 interface KeyState {
   /** Values the key may have now: what was acknowledged last, and every write without an answer since. */

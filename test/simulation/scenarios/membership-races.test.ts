@@ -2,6 +2,7 @@
 import { expect, test } from "bun:test";
 import { errLearnerNotReady, errUnhealthy } from "../../../src/api/index.ts";
 import { forEachSeed, runs } from "../../../src/io/testing/test-seed.ts";
+import { NO_TIMEOUT } from "../../support/limits.ts";
 import { MembershipRace } from "./membership-races.ts";
 
 const SEEDS = Number(process.env.CAIRN_SIM_SEEDS ?? runs(24));
@@ -9,7 +10,7 @@ const SEEDS = Number(process.env.CAIRN_SIM_SEEDS ?? runs(24));
 test(
   "no accepted change costs a quorum that the responding members had",
   () => forEachSeed(SEEDS, (seed) => new MembershipRace(1 + (seed % 5), seed).run()),
-  Math.max(60_000, SEEDS * 1000),
+  NO_TIMEOUT,
 );
 
 test.each([

@@ -55,23 +55,19 @@ function refuseFrom(setup, first) {
   return calls;
 }
 
-test.each(SETUPS)(
-  "members lose nothing and resume by themselves: %j",
-  (setup) => {
-    const calls = refuseFrom(setup, Infinity);
-    expect(calls).toBeGreaterThan(80);
-    // On CI, the four setups of each size share the calls. With CAIRN_SHARE=4, each one tries all of them.
-    const step = Math.ceil(4 / testShare);
-    for (let first = (testSeed + SETUPS.indexOf(setup)) % step; first < calls; first += step) {
-      try {
-        refuseFrom(setup, first);
-      } catch (error) {
-        throw new Error(`refusing from call ${first}: ${error.message}`);
-      }
+test.each(SETUPS)("members lose nothing and resume by themselves: %j", (setup) => {
+  const calls = refuseFrom(setup, Infinity);
+  expect(calls).toBeGreaterThan(80);
+  // On CI, the four setups of each size share the calls. With CAIRN_SHARE=4, each one tries all of them.
+  const step = Math.ceil(4 / testShare);
+  for (let first = (testSeed + SETUPS.indexOf(setup)) % step; first < calls; first += step) {
+    try {
+      refuseFrom(setup, first);
+    } catch (error) {
+      throw new Error(`refusing from call ${first}: ${error.message}`);
     }
-  },
-  300_000,
-);
+  }
+});
 
 test("no entry is applied after a commit was refused between two entries of one turn", () => {
   simulate({ size: 1, flags: { "backend-batch-interval": 3_600_000 } }, async (cluster) => {

@@ -14,16 +14,12 @@ test.each([
     "that is too large to grow beside a program on Node",
     { runtime: "node", share: 0.4, size: 0.8 },
   ],
-])(
-  "a store %s stays usable in 256 MiB",
-  async (_name, cell) => {
-    const project = await createProject();
-    try {
-      const task = drawTask(1, { ...cell, limitMib: 256, history: "fill", values: [200_000, 1] });
-      expect((await runTrial(project, task, 0)).writtenMb[0]).toBeGreaterThan(10);
-    } finally {
-      rmSync(project, { recursive: true });
-    }
-  },
-  600_000,
-);
+])("a store %s stays usable in 256 MiB", async (_name, cell) => {
+  const project = await createProject();
+  try {
+    const task = drawTask(1, { ...cell, limitMib: 256, history: "fill", values: [200_000, 1] });
+    expect((await runTrial(project, task, 0)).writtenMb[0]).toBeGreaterThan(10);
+  } finally {
+    rmSync(project, { recursive: true });
+  }
+});
