@@ -43,6 +43,7 @@ const HEADER_BYTES = 16;
 const FILE_BYTES_MAX = 1 << 20;
 const NEWER = "it was written by a newer version of cairn";
 const PATTERN = /^([0-9a-f]{16})-([0-9a-f]{16})\.snap$/;
+const TEMPORARY_PATTERN = /^[0-9a-f]{16}-[0-9a-f]{16}\.snap\.tmp$/;
 
 /**
  * Saves the snapshot. `done` gets null when it is durable; after an error there is no file.
@@ -89,7 +90,7 @@ export function newestSnapshotFile(
 ): NewestSnapshot {
   const broken: { file: string; reason: string }[] = [];
   for (const file of disk.list(directory)) {
-    if (file.endsWith(".snap.tmp")) attempt(() => disk.remove(`${directory}/${file}`));
+    if (TEMPORARY_PATTERN.test(file)) attempt(() => disk.remove(`${directory}/${file}`));
   }
   for (const file of snapshotFiles(disk, directory)) {
     const content = readSnapshotFile(disk, directory, file);

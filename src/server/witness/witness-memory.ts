@@ -1,7 +1,7 @@
 /** Keeps a member's position in its witness on its own disk, because the store cannot show that it has gone back. */
 
 import * as z from "zod/mini";
-import { WITNESS_FILE } from "../../base/member-paths.ts";
+import { type MemberPaths, WITNESS_FILE } from "../../base/member-paths.ts";
 import type { Disk } from "../../io/index.ts";
 import { readJsonFile, writeJsonFileInBackground } from "../../storage/index.ts";
 
@@ -12,29 +12,42 @@ const POSITION = z.object({
   number: z.int(),
 });
 
+/**
+ * Empty file in the snapshot directory, without which the stored series does not count. Release 0.16.0 may move to
+ * another series without storing it, but each of its starts deletes all files with this ending.
+ */
+const CURRENT_FILE = "witness-is-current.snap.tmp";
+
 export type Position = z.output<typeof POSITION>;
+/** After a rollback, only the generation is known, so the member needs a series with a higher one. */
+export type RememberedPosition = Omit<Position, "series"> & { readonly series: string | null };
 
 export class WitnessMemory {
   readonly #disk: Disk;
   readonly #directory: string;
-  #position: Position | null | undefined;
+  readonly #snapshotDirectory: string;
+  #position: RememberedPosition | null | undefined;
   #isStopped = false;
 
-  constructor(disk: Disk, directory: string) {
+  constructor(disk: Disk, paths: MemberPaths) {
     this.#disk = disk;
-    this.#directory = directory;
+    this.#directory = paths.memberDirectory;
+    this.#snapshotDirectory = paths.snapshotDirectory;
   }
 
-  read(): Position | null {
+  read(): RememberedPosition | null {
     if (this.#position !== undefined) return this.#position;
     // The previous process may have ended between its rename and its sync.
     this.#disk.syncDirectory(this.#directory);
-    this.#position = readJsonFile(this.#disk, this.#directory, WITNESS_FILE, POSITION);
+    const stored = readJsonFile(this.#disk, this.#directory, WITNESS_FILE, POSITION);
+    this.#position = stored === null || this.#isCurrent() ? stored : { ...stored, series: null };
     return this.#position;
   }
 
   async write(position: Position): Promise<void> {
     this.#checkActive();
+    // After a crash, the first position must not look outdated, and an outdated one must not look current.
+    if (this.read() === null) this.#markCurrent();
     await writeJsonFileInBackground(
       this.#disk,
       this.#directory,
@@ -42,11 +55,21 @@ export class WitnessMemory {
       position,
       this.#checkActive,
     );
+    if (!this.#isCurrent()) this.#markCurrent();
     this.#position = position;
   }
 
   stop(): void {
     this.#isStopped = true;
+  }
+
+  #isCurrent(): boolean {
+    return this.#disk.exists(`${this.#snapshotDirectory}/${CURRENT_FILE}`);
+  }
+
+  #markCurrent(): void {
+    this.#disk.open(`${this.#snapshotDirectory}/${CURRENT_FILE}`, { create: true }).close();
+    this.#disk.syncDirectory(this.#snapshotDirectory);
   }
 
   readonly #checkActive = (): void => {

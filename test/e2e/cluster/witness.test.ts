@@ -203,6 +203,19 @@ async function failOver(cluster, victim) {
   await ready(cluster);
 }
 
+/** Expects a member that has been rolled back and upgraded again to wait for its peer, and to say why. */
+async function expectToNeedPeer(cluster, member) {
+  let status;
+  await cluster.wait("the state of the witness", async () => {
+    status = await page(member, "/status")
+      .then(JSON.parse)
+      .catch(() => ({}));
+    return ["failed", "held"].includes(status.witness?.state);
+  });
+  expect(status.witness.message).toMatch(/rolled back to .*; start the other voter$/);
+  expect(status.hasLeader).toBe(false);
+}
+
 withRelease.test.each(["leader", "follower"])(
   "a pair is upgraded with its %s first and rolled back, fails over in between, and loses no write",
   async (role) => {
@@ -219,7 +232,39 @@ withRelease.test.each(["leader", "follower"])(
     await failOver(cluster, second);
     await change(cluster, second, OLDER);
     await ready(cluster);
+    await change(cluster, first, NEWER);
+    await failOver(cluster, second);
     await check();
+  },
+);
+
+withRelease.test(
+  "a member that is upgraded again does not continue a witness that was moved after its rollback",
+  async () => {
+    await using original = witnessDirectory();
+    await using moved = witnessDirectory();
+    const flags = [original.flag];
+    await using cluster = await start(flags);
+    const [holder, outdated] = await ready(cluster);
+    flags[0] = moved.flag;
+    // A planned stop would let the peer claim the original witness, which would then show that it is outdated.
+    const restore = original.fail();
+    for (const member of [holder, outdated]) await change(cluster, member, OLDER);
+    await ready(cluster);
+    await outdated.kill();
+    await put(cluster, "after the move");
+    await holder.kill();
+
+    restore();
+    flags[0] = original.flag;
+    await change(cluster, outdated, NEWER);
+    await expectToNeedPeer(cluster, outdated);
+
+    await change(cluster, holder, NEWER);
+    await ready(cluster);
+    await holder.kill();
+    await put(cluster, "after the upgrade");
+    expect((await ctl(outdated, "get", "after the move")).text).toBe("after the move\nv\n");
   },
 );
 
@@ -243,14 +288,23 @@ withRelease.test("a holder is upgraded and rolled back while its peer is dead", 
   const [dead, holder] = await ready(cluster);
   const check = keepWriting(cluster);
   await dead.kill();
-  for (const command of [NEWER, OLDER, NEWER]) {
-    await put(cluster, "alone");
+  const replace = async (command) => {
     // A clean stop would wait for the peer first.
     await holder.kill();
     holder.command = command;
     cluster.restart(holder);
+  };
+  for (const command of [NEWER, OLDER]) {
+    await put(cluster, "alone");
+    await replace(command);
   }
   await put(cluster, "alone");
+  // A second upgrade needs the peer, but changes nothing until then.
+  await replace(NEWER);
+  await expectToNeedPeer(cluster, holder);
+  await replace(OLDER);
+  await put(cluster, "alone");
+  await replace(NEWER);
   cluster.restart(dead);
   await failOver(cluster, holder);
   await check();
