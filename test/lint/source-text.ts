@@ -7,10 +7,12 @@ const lookBehindCharacters = 12;
 
 type Keep = "nothing" | "strings";
 
+/** Several rules look at the same files, so each is scanned once. */
+const scanned = { nothing: new Map<string, string>(), strings: new Map<string, string>() };
+
 /** Blanks comments and regular expressions, and strings too unless they are kept. */
 export function codeOf(source: string, keep: Keep = "nothing"): string {
-  const scanner = new Scanner(source, keep);
-  return scanner.run();
+  return scanned[keep].getOrInsertComputed(source, () => new Scanner(source, keep).run());
 }
 
 class Scanner {

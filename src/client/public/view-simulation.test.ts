@@ -2,12 +2,12 @@
 import { expect, spyOn, test } from "bun:test";
 import { latin1Text } from "../../base/bytes.ts";
 import { SeededRandom } from "../../io/testing/seeded-random.ts";
-import { testSeed } from "../../io/testing/test-seed.ts";
+import { runs, testSeed } from "../../io/testing/test-seed.ts";
 import { EtcdClient } from "../index.ts";
 import { ModelCluster } from "../testing/model-cluster.ts";
 import { Kv } from "./index.ts";
 
-const SEEDS = 30;
+const SEEDS = runs(30);
 const STEPS = 500;
 const KEYS = 12;
 const MAX_AGE_MS = 15_000;

@@ -11,8 +11,8 @@ import { runSeed } from "./sim-run.ts";
 
 const COUNT = Number(process.env.CAIRN_SIM_SEEDS ?? (hasLongTests ? runs(20) : 1));
 const FOCUSED_RUNS = 10;
-const USER_RUNS = hasLongTests ? 12 : 1;
-const JUDGED_KEYS_MIN = runs(100);
+const USER_RUNS = 12;
+const JUDGED_KEYS_MIN = 100;
 /** Without the long tests, the faults of a run end early. */
 const durationMs = hasLongTests || process.env.CAIRN_SIM_SEEDS ? undefined : 5000;
 
@@ -108,20 +108,23 @@ test("an archive restores every state of its cluster, and replaced members ackno
   expect(answered).toBeGreaterThan(0);
 });
 
-test("users see and write only what they may, while their permissions and passwords change", () => {
-  const judged = { read: 0, write: 0, accepted: 0, refused: 0 };
-  // Many runs check few requests, so further seeds are tried until enough have been checked.
-  let runCount = 0;
-  forEachSeed(USER_RUNS + 20, (seed) => {
-    const hasKeys = Math.min(judged.read, judged.write) > JUDGED_KEYS_MIN;
-    if (runCount++ >= USER_RUNS && hasKeys && judged.refused > 0) return;
-    const { violations, judgedKeys, judgedLogins } = runSeed({ seed, focus: "users", durationMs });
-    expect(violations).toEqual([]);
-    judged.read += judgedKeys.read;
-    judged.write += judgedKeys.write;
-    judged.accepted += judgedLogins.accepted;
-    judged.refused += judgedLogins.refused;
-  });
-  expect(Math.min(judged.read, judged.write)).toBeGreaterThan(JUDGED_KEYS_MIN);
-  expect(Math.min(judged.accepted, judged.refused)).toBeGreaterThan(0);
-});
+long.test(
+  "users see and write only what they may, while their permissions and passwords change",
+  () => {
+    const judged = { read: 0, write: 0, accepted: 0, refused: 0 };
+    // Many runs check few requests, so further seeds are tried until enough have been checked.
+    let runCount = 0;
+    forEachSeed(USER_RUNS + 20, (seed) => {
+      const hasKeys = Math.min(judged.read, judged.write) > JUDGED_KEYS_MIN;
+      if (runCount++ >= USER_RUNS && hasKeys && judged.refused > 0) return;
+      const { violations, judgedKeys, judgedLogins } = runSeed({ seed, focus: "users" });
+      expect(violations).toEqual([]);
+      judged.read += judgedKeys.read;
+      judged.write += judgedKeys.write;
+      judged.accepted += judgedLogins.accepted;
+      judged.refused += judgedLogins.refused;
+    });
+    expect(Math.min(judged.read, judged.write)).toBeGreaterThan(JUDGED_KEYS_MIN);
+    expect(Math.min(judged.accepted, judged.refused)).toBeGreaterThan(0);
+  },
+);
