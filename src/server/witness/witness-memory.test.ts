@@ -60,3 +60,12 @@ test.each([
     }
   }
 });
+
+test("a running member restores the empty file if a cleanup has deleted it", async () => {
+  const disk = newDisk();
+  const memory = new WitnessMemory(disk, PATHS);
+  await memory.write(FIRST);
+  disk.remove(`${PATHS.snapshotDirectory}/witness-is-current.snap.tmp`);
+  await memory.write({ ...FIRST, number: 8 });
+  expect(readAfterStart(disk)).toEqual({ ...FIRST, number: 8 });
+});
