@@ -212,7 +212,7 @@ async function expectToNeedPeer(cluster, member) {
       .catch(() => ({}));
     return ["failed", "held"].includes(status.witness?.state);
   });
-  expect(status.witness.message).toMatch(/rolled back to .*; start the other voter$/);
+  expect(status.witness.message).toMatch(/rolled back to .*; start the other voter, or undo/);
   expect(status.hasLeader).toBe(false);
 }
 
