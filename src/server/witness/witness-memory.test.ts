@@ -16,7 +16,7 @@ function newDisk() {
   return disk;
 }
 
-/** Does what every start of release 0.16.0 does. */
+/** Deletes what every start of release 0.16.0 deletes, and lets the deletion reach the disk. */
 function rollBack(disk) {
   for (const name of disk.list(PATHS.snapshotDirectory)) {
     if (name.endsWith(".snap.tmp")) disk.remove(`${PATHS.snapshotDirectory}/${name}`);
